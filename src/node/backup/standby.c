@@ -17,19 +17,29 @@ static const struct directory *directory_of(const struct member *member)
  *
  * The answer may be no although there is one, but yes only where tools/backup/points.c finds it. */
 
+/* Rounds count only while this stays the same. Transfers change the directory all the time, and a round from before a
+ * change is still a point unless a group has been dropped, whose copies may be gone. */
+static uint64_t version_for_points(const struct directory *directory)
+{
+    return directory->latest_transfer != 0 ? UINT64_MAX - (directory->next_number - directory->count)
+                                           : directory->version;
+}
+
 void member_note_whole_round(struct member *member)
 {
     struct whole_rounds *rounds = &marking_of(member)->rounds;
     uint64_t round = marking_of(member)->last.round;
     if (!member->has_stream || !member->role->is_fed || !member->role->holds_copy)
         return;
-    uint64_t version = member->spec->group == 0 && directory_of(member) != NULL ? directory_of(member)->version : 0;
+    const struct directory *directory = member->spec->group == 0 ? directory_of(member) : NULL;
+    uint64_t version = directory != NULL ? version_for_points(directory) : 0;
     bool alike = version == rounds->directory_version &&
                  (member_slots_end(member) == rounds->slots_end || member->node->directory.latest_transfer != 0);
     rounds->bits = (alike ? rounds_seen_from(round, rounds->newest, rounds->bits) : 0) | 1;
     rounds->newest = round;
     rounds->position = wal_next_position(member->node->wal, member->spec->group) - 1;
     rounds->directory_version = version;
+    rounds->next_group = directory != NULL ? directory->next_number : 0;
     rounds->slots_end = member_slots_end(member);
 }
 
@@ -69,11 +79,11 @@ static uint64_t latest_round(const struct node *node, bool promised)
 {
     const struct directory *directory = directory_of(node->members[0]);
     const struct whole_rounds *first = &marking_of(node->members[0])->rounds;
-    if (directory == NULL || directory->version != first->directory_version)
+    if (directory == NULL || version_for_points(directory) != first->directory_version)
         return 0;
     bool asks_site = relies_on_site(node, directory);
     uint64_t common = own_rounds(node, 0, first->newest);
-    for (uint32_t i = 0; i < directory->count && common != 0; i++) {
+    for (uint32_t i = 0; i < directory->count && directory->groups[i].number < first->next_group && common != 0; i++) {
         uint32_t group = directory->groups[i].number;
         if (!group_is_in_points(&directory->groups[i]) ||
             (node_member_of(node, group) == NULL && rule_is_off(node->members[0]->spec, STANDBY_SITE_IGNORED)))

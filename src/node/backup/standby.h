@@ -33,6 +33,7 @@ struct whole_rounds {
     /* All of them found these in the state. */
     uint64_t directory_version;
     uint32_t slots_end;
+    uint32_t next_group; /* in the first group: the newest had no group with this or a higher number */
 
     uint64_t lost;       /* the rounds up to this one have begun before the checkpoint */
     uint64_t saving;     /* the same for the checkpoint that is being written */

@@ -7,6 +7,7 @@
  *   replica = u32 node, u8 flags, u8 size of site, u8 size of groups, site, groups */
 #include "node/succession/succession_internal.h"
 #include "service/directory/directory_shards.h"
+#include "service/kv/shard/kv_shard_state.h"
 
 #define REPLICAS_MARK UINT32_C(0x4c504552)
 enum { LIST_HEAD_SIZE = 8, REPLICA_HEAD_SIZE = 7 };
@@ -130,7 +131,7 @@ void member_want_roster(struct member *member)
 {
     struct succession *state = succession_of(member);
     const struct group_spec *spec = member->spec;
-    if (!member->started || spec->is_shard || !member_follows(member))
+    if (!member->started || (spec->is_shard && !spec_begins_empty(spec)) || !member_follows(member))
         return;
     if (member_repeats(member, &state->say_ns))
         for (uint32_t i = 0; i < spec->member_count; i++)

@@ -11,12 +11,14 @@
  * site is lost, and the standby has only what was durable; the voters return later, so that a run has several such
  * losses. No disk is damaged or full. `copy_chapter_test FIRST LAST` runs those seeds.
  *
- * The same holds for a site of three replicas that share the shards, and have a point only together. There the balancer
- * changes the number of shards and of their copies in the storm, so the replicas also hand shards to each other:
+ * The same holds for a site of three replicas that share the shards, and have a point only together. There slices move
+ * between shards in the storm, shards appear and are dropped, and the number of their copies changes. So the replicas
+ * also hand shards to each other:
  *
  *     SHARE   once all has healed, the site has as many copies of each shard as were asked for, and no more */
 #include "base/key_slot.h"
 #include "base/panic.h"
+#include "lab/world/sites/reshaping.h"
 #include "lab/world/sites/survivors_testing.h"
 #include "node/node_scrub.h"
 #include "node/node_shards.h"
@@ -65,7 +67,7 @@ static struct {
 } run;
 
 static struct {
-    uint64_t points, in_file, adoptions, drops, losses, promotions, kept, lacking, in_doubt;
+    uint64_t points, in_file, adoptions, drops, losses, promotions, kept, lacking, in_doubt, in_transfer, after_drop;
 } totals;
 
 struct heap *moving_heap(void)
@@ -419,6 +421,10 @@ static int64_t find_site_point(struct world *world)
         has_files |= has_file(world->processes[place].node);
     }
     if (site_point_find(site, false, &point)) {
+        point.survey.first = survey_revive(point.chapter, &point.survey, 0);
+        const struct directory *directory = revival_status(point.survey.first).directory;
+        totals.in_transfer += directory->transfer_count > 0;
+        totals.after_drop += directory->next_number > directory->count + 1;
         promote(world, &point);
         time_ns = point.survey.last.time_ns;
         totals.points++;
@@ -458,13 +464,21 @@ static bool is_shared_out(const struct world *world, const struct directory *dir
 }
 
 /* False: the node cannot take a command now. */
-static bool operate(const struct process *voter, uint32_t shards)
+static bool ask_for_copies(const struct process *voter)
 {
     struct line *line = sites.list[voter->place].lines;
     if (!voter->up || !(line_connects(line) || line_is_open(line)) || connection_unanswered(line->connection) > 0)
         return false;
-    line_say(line, "SHARD.SET copies %u\nSHARD.SPLIT INTO %u\n", run.copies, shards);
+    line_say(line, "SHARD.SET copies %u\n", run.copies);
     return true;
+}
+
+static void move_slots(struct world *world, struct process *voter)
+{
+    if (!voter->up)
+        return;
+    reshape(voter->node, &(struct reshaping){.shards_max = SITE_SHARDS_MAX}, UNHEARD_COOKIE);
+    process_wake(voter, world->now_ns);
 }
 
 static void grow_site(struct world *world, struct process *voter)
@@ -478,7 +492,8 @@ static void grow_site(struct world *world, struct process *voter)
         (void)node_admit_replica(voter->node, &(struct seat){.node = id, .flags = SEAT_FOLLOWS},
                                  &(struct replica){id, .site = "east"}, UNHEARD_COOKIE, why);
     } else if (node_directory(voter->node)->count < SITE_NODES) {
-        (void)operate(voter, SITE_NODES);
+        (void)ask_for_copies(voter);
+        move_slots(world, voter);
     } else if (run.candidate_ns != 0) {
         run.point_ns = run.candidate_ns;
         world_begin_faults(world, run.faults, FAULTS_NS);
@@ -491,9 +506,10 @@ static void storm_site(struct world *world, struct process *voter)
 {
     static const enum fault_process faults[] = {FAULT_CRASH, FAULT_CRASH, FAULT_OMISSION, FAULT_PAUSE};
     run.again_ns = world->now_ns + draw(1000) * NS_PER_MS;
-    if (draw(4) == 0) {
+    move_slots(world, voter);
+    if (draw(6) == 0) {
         run.copies = 1 + draw(2);
-        (void)operate(voter, SITE_NODES + draw(SITE_SHARDS_MAX - SITE_NODES + 1));
+        (void)ask_for_copies(voter);
     }
     if (draw(12) == 0)
         lose_main_site(world);
@@ -506,7 +522,7 @@ static void calm_site_down(struct world *world, struct process *voter)
 {
     struct backup_offer offer;
     run.again_ns = world->now_ns + 2 * NS_PER_S;
-    if (!site_is_up(world) || !operate(voter, SITE_NODES))
+    if (!site_is_up(world) || !ask_for_copies(voter))
         return;
     if (run.healed_ns == 0 && node_backup_offer(voter->node, 0, &offer) == OK)
         run.healed_ns = offer.marker.time_ns;
@@ -593,9 +609,11 @@ static void a_standby_site_always_has_a_point(void **state)
     memset(&totals, 0, sizeof totals);
     for (unsigned long long seed = first_seed; seed <= last_seed; seed++)
         violations += sites_report("copy_chapter_test", seed, run_world(seed, NULL, true));
-    print_message("%" PRIu64 " points of a site, %" PRIu64 " of them while it had files; %" PRIu64 " losses\n",
-                  totals.points, totals.in_file, totals.losses);
+    print_message("%" PRIu64 " points of a site, %" PRIu64 " of them while it had files, %" PRIu64
+                  " during a transfer and %" PRIu64 " after a shard was dropped; %" PRIu64 " losses\n",
+                  totals.points, totals.in_file, totals.in_transfer, totals.after_drop, totals.losses);
     assert_int_equal(violations, 0);
+    assert_true(first_seed == last_seed || (totals.in_transfer > 0 && totals.after_drop > 0));
     assert_true(first_seed == last_seed || (totals.in_file > 0 && totals.points > totals.in_file));
 }
 
