@@ -47,6 +47,7 @@ void driver_reset(struct node *node, struct driver *driver)
     driver->round = ++transfers_of(node)->rounds;
     driver->awaited = 0;
     driver->stage = DRIVER_LOOKS;
+    driver->next_ns = node->now_ns;
     driver->has_failed = driver->is_to_repeat = false;
 }
 

@@ -25,6 +25,9 @@ enum {
     EMPTY_MS = 2000, /* an emptied shard goes on refusing keys for so long, until all nodes route them elsewhere */
 };
 
+/* The number in the steps that drop an emptied shard. */
+static const uint32_t NO_TRANSFER = UINT32_MAX;
+
 /* What one turn of a driver looks at. */
 struct drive {
     struct node *node;
@@ -180,14 +183,11 @@ static void copy(const struct drive *drive)
         say_close(drive, true);
 }
 
-/* Few things change a closed slice, such as the expiry of a record of ONCE. */
+/* Records of ONCE may have gone from the closed slice since it was sealed. The receiver keeps those until they expire.
+ */
 static void decide(const struct drive *drive)
 {
     struct driver *driver = drive->driver;
-    if (outflow_is_behind(drive->kv) && !rule_is_off(drive->member->spec, TRANSFER_NOT_CLOSED)) {
-        driver_fail(driver, span_string("TRYAGAIN a key of the closed slice has changed"));
-        return;
-    }
     say(drive, driver->group, OP_TRANSFER_DECIDE,
         (struct transfer_words){.attempt = driver->slice.attempt, .generation = driver->generation});
     driver->stage = DRIVER_LOOKS;
@@ -402,9 +402,9 @@ void driver_go_on(struct member *member, struct driver *driver)
     bool ends_own = is_unlisted(&node->directory, &shard->transfer);
     const struct drive drive = {node, member, driver, kv, shard, &shard->transfer,
                                 ends_own ? NULL : transfer_given_by(&node->directory, driver->group)};
-    take_up(&drive, ends_own               ? shard->transfer.number
-                    : drive.listed != NULL ? drive.listed->number
-                                           : node->directory.latest_transfer + 1);
+    take_up(&drive, ends_own ? shard->transfer.number : drive.listed != NULL ? drive.listed->number : NO_TRANSFER);
+    if (ends_own && driver->stage != DRIVER_LOOKS) /* a later leader has ended the transfer */
+        driver_reset(node, driver);
     if (driver->next_ns > node->now_ns)
         return;
     driver->next_ns = INT64_MAX;
