@@ -16,6 +16,7 @@
  * its checkpoint up (kv_make_room), and its node begins another later. */
 #include "base/panic.h"
 #include "service/kv/kv_state.h"
+#include "service/kv/transfer/transfer_outflow.h"
 
 enum { WALK_ENTRIES_MAX = 1024, WALK_RANGES_MAX = 256 }; /* looked at in one call */
 enum { STRING_PIECE_BYTES = 64 << 10 };
@@ -385,9 +386,13 @@ static bool collect_until_room(struct kv *kv, uint64_t bytes)
 
 void kv_make_room(struct kv *kv, uint64_t bytes)
 {
-    if (kv->memory.heap_max == 0 || collect_until_room(kv, bytes) || kv->checkpoint.part == kv->checkpoint.part_count)
+    if (kv->memory.heap_max == 0 || collect_until_room(kv, bytes))
         return;
-    release_parts(kv);
-    kv->memory.checkpoint_given_up = true;
+    if (kv->checkpoint.part != kv->checkpoint.part_count) {
+        release_parts(kv);
+        kv->memory.checkpoint_given_up = true;
+    }
+    if (!collect_until_room(kv, bytes))
+        outflow_make_room(kv);
     (void)collect_until_room(kv, bytes);
 }

@@ -51,6 +51,12 @@ void outflow_end(struct kv *kv)
     kv->outflow = NULL;
 }
 
+void outflow_make_room(struct kv *kv)
+{
+    if (kv->outflow != NULL && kv->outflow->row.root != NULL)
+        outflow_end(kv);
+}
+
 /* ---- due keys ---- */
 
 static struct item_key due_key(uint32_t slot, uint32_t db, struct span key)
@@ -105,7 +111,9 @@ void outflow_note(struct kv *kv, const struct spot *spot)
     const struct kv_transfer *transfer = &kv->shard.transfer;
     const struct outflow *flow = kv->outflow;
     if (spot->db == KV_OWN) {
-        note_own(kv, spot->key, spot->block);
+        if (spot->block == NULL || entry_deadline_ms(spot->block) > kv->now_ms) /* else the receiver's copy expires too
+                                                                                 */
+            note_own(kv, spot->key, spot->block);
         return;
     }
     bool is_read = flow->attempt == transfer->attempt &&
@@ -116,12 +124,6 @@ void outflow_note(struct kv *kv, const struct spot *spot)
     bool is_ahead = slot != flow->slot ? slot > flow->slot : spot->db != flow->db ? spot->db > flow->db : spot->hash > flow->hash;
     if (!is_ahead && transfer_slice_has(transfer, spot->key, slot))
         add_due(kv, slot, spot->db, spot->key);
-}
-
-bool outflow_is_behind(const struct kv *kv)
-{
-    const struct kv_transfer *transfer = &kv->shard.transfer;
-    return kv->outflow != NULL && due_count(kv->outflow, transfer->slice_first, transfer->slice_end) > 0;
 }
 
 /* ---- preparing ---- */

@@ -25,13 +25,14 @@ void outflow_begin_slice(struct kv *kv);
 /* Gives the next piece, of at most `size` bytes, which is valid until the next call. OUTFLOW_DONE: all keys have been
  * sent as they are now, or, with `first_pass`, as they were at some time. */
 enum outflow_result outflow_read(struct kv *kv, size_t size, bool first_pass, struct span *out);
-/* Has a key of the slice changed since it was sent? */
-bool outflow_is_behind(const struct kv *kv);
 /* About how much a running checkpoint still holds of keys that have changed or gone. */
 uint64_t outflow_held_bytes(const struct kv *kv);
 /* A number that rises with the reads and writes of clients at this member. */
 uint64_t outflow_client_commands(const struct kv *kv);
 /* Must be called after an attempt that has failed. It does nothing if there is no outflow. */
 void outflow_end(struct kv *kv);
+/* For kv_make_room, within a delivery. A long row that is being sent may be the last copy of a deleted key, so this
+ * ends an outflow that has one. Its attempt then fails. */
+void outflow_make_room(struct kv *kv);
 
 #endif
