@@ -205,6 +205,8 @@ static const struct exhibit_spare sharded_spares[] = {
     {"prefix-not-entered", "takes shards: world_prefixes_test.c finds it"},
     {"prefix", "takes shards: world_prefixes_test.c finds it"},
     {"shard", "takes a split: world_shards_test.c finds it"},
+    {"letters-not-awaited", "takes a merge: tx_test.c finds it"},
+    {"transfer", "takes a transfer: world_transfers_test.c finds it"},
     {"remote", "takes a shard that a node does not host: world_remote_test.c finds it"},
     {"consistency", "takes clients that choose a level: the scenarios of consistency levels find it"},
     {"revision-reused", "takes a restore: world_names_test.c finds it"},

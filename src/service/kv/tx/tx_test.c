@@ -5,6 +5,7 @@
 
 #include "contract/reply_read.h"
 #include "service/directory/directory.h"
+#include "service/kv/transfer/transfer_rules.h"
 
 /* The call of `from` is executed at `to`; its answer stays there. */
 static void carry_call(struct group *from, struct group *to)
@@ -105,6 +106,36 @@ static void test_a_prepared_part_never_decides_alone(void **state)
     group_pass(&away, TX_SWEEP_MS);
     carry(&away, &home);
     expect(away.test, "GET b", "$3|new|");
+}
+
+static bool emptied_home_may_be_dropped(void)
+{
+    struct kv_test *test = home.test;
+    kv_shard_assign(test->kv, AWAY + 1, 0, 0);
+    buffer_clear(&test->command);
+    assert_true(transfer_command_encode(&test->command, OP_TRANSFER_RETIRE, &(struct transfer_words){.number = 1},
+                                        (struct span){0}));
+    return strcmp(deliver(&home), ":0|") == 0;
+}
+
+/* A part presumes abort when its home has been dropped. */
+static void test_an_emptied_shard_stays_until_its_decisions_are_confirmed(void **state)
+{
+    for (int broken = 0; broken <= 1; broken++) {
+        static const char *const without[] = {TRANSFER_LETTERS_LOST, NULL};
+        home.test->spec.rules_off = broken ? without : NULL;
+        prepare();
+        assert_int_equal(decide()[0], '*');
+        group_pass(&home, TX_SWEEP_MS);
+        group_pass(&away, 2 * LEASE_MS);
+        if (emptied_home_may_be_dropped())
+            hear_answer(&away, span_string(SPEECH_DROPPED));
+        else
+            carry(&home, &away);
+        expect(away.test, "GET b", broken ? "_|" : "$3|new|");
+        assert_true(emptied_home_may_be_dropped());
+        assert_int_equal(tear_down(state) + set_up(state), 0);
+    }
 }
 
 /* The decision is lost on its way, and so is the confirmation: the home must not forget, or it would presume abort. */
@@ -365,6 +396,7 @@ int main(void)
         TEST(test_a_part_that_began_before_any_view_ends_with_its_node),
         TEST(test_a_prepared_part_never_decides_alone),
         TEST(test_the_home_remembers_until_it_is_confirmed),
+        TEST(test_an_emptied_shard_stays_until_its_decisions_are_confirmed),
         TEST(test_a_decision_behind_the_inquiry_is_refused),
         TEST(test_an_inquiry_ends_the_open_part_of_the_home),
         TEST(test_a_stale_inquiry_changes_nothing),
