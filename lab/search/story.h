@@ -5,7 +5,7 @@
  *     story_succession.c   the last node takes the place of node 1, which leads
  *     story_transaction.c  one transaction over two groups
  *     story_lock.c         two clients take turns at a lock
- *     story_split.c        a shard is split under writes */
+ *     story_split.c        a shard is split under writes, or split and merged again */
 #ifndef LOCKSTEP_LAB_SEARCH_STORY_H
 #define LOCKSTEP_LAB_SEARCH_STORY_H
 
@@ -51,7 +51,7 @@ struct plot {
     void (*acts)(struct story *story); /* but in this, which follows at once if the answer was a value */
 };
 
-extern const struct plot succession_plot, transaction_plot, lock_plot, split_plot;
+extern const struct plot succession_plot, transaction_plot, lock_plot, split_plot, transfer_plot;
 
 /* Makes a world tell it. The story has what stands before its `world`, and is borrowed for the run. */
 void story_options(struct story *story, struct world_options *out);

@@ -1,27 +1,39 @@
 /* A shard with two counters is split between them, while a client at node 2 increments the one that goes to the heir.
- * The shard was itself split from `default` before. What docs/operating/shards.md promises:
+ * The shard was itself split from `default` before. One plot splits as below LEVEL_TRANSFERS. The other splits by a
+ * transfer, and then merges the two shards by a second one. What docs/operating/shards.md promises:
  *
  *     COUNT     each increment that is answered counts once, and none counts twice
- *     ENDS      the split ends by itself, and each shard is left with its own key alone
- *     PROGRESS  each living node then reads the counter, and the members of both shards are equal */
+ *     ENDS      each change ends by itself, each shard is left with its own keys alone, and an emptied one is dropped
+ *     PROGRESS  each living node then reads the counter, and the members of each shard are equal */
 #include <stdlib.h>
 
 #include "lab/search/story.h"
-#include "node/node_shards.h"
+#include "node/node_transfers.h"
 #include "service/directory/kv_groups.h"
 #include "service/kv/shard/kv_shard_rules.h"
+#include "service/kv/transfer/transfer_rules.h"
 
 /* The key "a" has slot 15495, and "b" has slot 3300. */
 enum { PARENT = 1, HEIR = 2, HEIR_SLOT = 8192, BEGIN_MS = 400, WRITER = 2, OPERATOR = 3, INCREMENTS = 4 };
-enum { AGAIN_MS = 2000 };
+enum { AGAIN_MS = 2000, INCREMENTS_A_TRANSFER = 5 };
+/* Each change takes a number from the directory, and a new shard has that of its change. */
+enum { MERGE = 3 };
+enum { RULE_OWNER = 1, RULE_CHANGES, RULE_CLOSED };
 
 struct split_story {
     struct story story;
     bool filled;
     uint32_t asked; /* increments, the first one included */
+    uint32_t allowed; /* so many may be asked */
     long counted;   /* by the last answer */
-    uint64_t split_ms;
+    uint32_t change;    /* the latest that the operator has asked for, */
+    uint64_t change_ms; /* and when */
 };
+
+static bool transfers(const struct story *story)
+{
+    return story->plot == &transfer_plot;
+}
 
 static const struct directory *directory_at(const struct story *story, uint32_t id)
 {
@@ -39,7 +51,9 @@ static bool is_settled(const struct story *story, uint32_t group, uint64_t keys)
             continue;
         const struct directory_group *listed = node != NULL ? directory_find_number(node_directory(node), group) : NULL;
         if (listed == NULL || listed->shard.standing != SHARD_LISTED || node_shard(node, group) == NULL ||
-            node_shard(node, group)->sheds || !node_group_status(node, group, &status) || status.items != keys)
+            node_shard(node, group)->sheds || node_shard(node, group)->transfer.role != TRANSFER_ENDED ||
+            node_directory(node)->transfer_count > 0 || !node_group_status(node, group, &status) ||
+            status.items != keys)
             return false;
     }
     return story_is_level(story, 1, group);
@@ -48,10 +62,27 @@ static bool is_settled(const struct story *story, uint32_t group, uint64_t keys)
 static void acts(struct story *story)
 {
     struct split_story *self = (struct split_story *)story;
-    if (story->part == STORY_MIDDLE && self->asked < INCREMENTS && story->dead != WRITER &&
+    if (story->part == STORY_MIDDLE && self->asked < self->allowed && story->dead != WRITER &&
         !story_is_asking(story, WRITER)) {
         self->asked++;
         story_ask(story, WRITER, "INCR a");
+    }
+}
+
+/* The writer begins when a slice does, so that its increments meet each phase. */
+static void rests(struct story *story, uint32_t id)
+{
+    struct split_story *self = (struct split_story *)story;
+    const struct node *node = world_node(story->world, id - 1);
+    for (uint32_t group = PARENT; node != NULL && group <= HEIR; group++) {
+        const struct kv_shard *shard = node_shard(node, group);
+        uint32_t allowed = shard != NULL && shard->transfer.phase == SLICE_STAGING
+                               ? 1 + (shard->transfer.number - PARENT) * INCREMENTS_A_TRANSFER
+                               : 0;
+        if (allowed > self->allowed) {
+            self->allowed = allowed;
+            acts(story);
+        }
     }
 }
 
@@ -67,14 +98,39 @@ static void answered(struct story *story, uint32_t id, const struct world_answer
     self->counted = count;
 }
 
+/* The operator asks again as long as no node has heard of that change. */
+static void ask_for(struct split_story *self, uint32_t change, uint64_t ms)
+{
+    static const struct transfer_request requests[] = {
+        [PARENT] = {.end_slot = SLOT_COUNT},
+        [HEIR] = {.giver = PARENT, .first_slot = HEIR_SLOT, .end_slot = SLOT_COUNT},
+        [MERGE] = {.giver = HEIR, .receiver = PARENT, .first_slot = HEIR_SLOT, .end_slot = SLOT_COUNT}};
+    const uint64_t unheard = (uint64_t)(NODE_DOORS_MAX - 1) << NODE_DOOR_SHIFT;
+    struct story *story = &self->story;
+    struct node *node = world_node(story->world, (story->dead == OPERATOR ? 1 : OPERATOR) - 1);
+    char why[NODE_WHY_SIZE];
+    for (uint32_t other = 1; other <= story->nodes; other++)
+        if (directory_at(story, other) != NULL && directory_at(story, other)->next_number > change)
+            return;
+    if (node == NULL || (self->change == change && ms < self->change_ms + AGAIN_MS))
+        return;
+    self->change = change;
+    self->change_ms = ms;
+    if (transfers(story))
+        (void)node_transfer_begin(node, &requests[change], unheard, why);
+    else
+        (void)node_shard_split(node, requests[change].giver, requests[change].first_slot, unheard, why);
+}
+
 static const char *stage(struct split_story *self, uint64_t ms)
 {
     struct story *story = &self->story;
-    if (ms == BEGIN_MS)
-        story_ask(story, 1, "GROUP.SPLIT default 0");
+    if (ms >= BEGIN_MS)
+        ask_for(self, PARENT, ms);
     if (!self->filled && is_settled(story, PARENT, 0)) {
         self->filled = true;
         self->counted = self->asked = 1;
+        self->allowed = transfers(story) ? 1 : INCREMENTS;
         story_ask(story, 1, "MSET a 1 b 1");
     }
     if (story->asking == 0 && is_settled(story, PARENT, 2))
@@ -82,18 +138,12 @@ static const char *stage(struct split_story *self, uint64_t ms)
     return "PROGRESS the cluster does not get its first shard";
 }
 
-/* The operator asks again as long as no node has heard of the heir. */
-static void ask_for_split(struct split_story *self, uint64_t ms)
+static bool is_heir_listed(const struct story *story)
 {
-    struct story *story = &self->story;
-    uint32_t id = story->dead == OPERATOR ? 1 : OPERATOR;
-    for (uint32_t other = 1; other <= story->nodes; other++)
-        if (directory_at(story, other) != NULL && directory_at(story, other)->next_number > HEIR)
-            return;
-    if ((self->split_ms == 0 || ms >= self->split_ms + AGAIN_MS) && !story_is_asking(story, id)) {
-        self->split_ms = ms;
-        story_ask(story, id, "GROUP.SPLIT shard-%d %d", PARENT, HEIR_SLOT);
-    }
+    for (uint32_t id = 1; id <= story->nodes; id++)
+        if (directory_at(story, id) != NULL && directory_find_number(directory_at(story, id), HEIR) != NULL)
+            return true;
+    return false;
 }
 
 static const char *look(struct story *story, uint64_t ms)
@@ -101,24 +151,34 @@ static const char *look(struct story *story, uint64_t ms)
     struct split_story *self = (struct split_story *)story;
     if (story->part == STORY_BEFORE)
         return stage(self, ms);
-    ask_for_split(self, ms);
+    ask_for(self, self->change == MERGE ? MERGE : HEIR, ms);
     acts(story);
     if (story->asking != 0)
         return "PROGRESS a request is not answered";
-    if (!is_settled(story, PARENT, 1) || !is_settled(story, HEIR, 1))
+    if (self->change != MERGE && (!is_settled(story, PARENT, 1) || !is_settled(story, HEIR, 1)))
         return "ENDS the split does not end, or a member stays behind";
+    if (transfers(story))
+        ask_for(self, MERGE, ms);
+    if (transfers(story) && !is_settled(story, PARENT, 2))
+        return "ENDS the merge does not end, or a member stays behind";
     story->part = STORY_AFTER;
+    if (transfers(story) && is_heir_listed(story))
+        return "ENDS the emptied shard is not dropped";
     return story_serves_all(story, 1, "INCRBY a 0") ? NULL : "PROGRESS a node does not serve the heir's key";
 }
 
 static void equip(const struct story *story, struct world_options *options)
 {
+    static const char *const names[] = {
+        [RULE_OWNER] = SHARD_OWNER_UNCHECKED, [RULE_CHANGES] = TRANSFER_CHANGES_LOST, [RULE_CLOSED] = TRANSFER_NOT_CLOSED};
     options->service = &kv_groups_service;
     options->groups_max = HEIR;
-    options->rules_off[0] = story->rule != 0 ? SHARD_OWNER_UNCHECKED : NULL;
+    options->rules_off[0] = names[story->rule];
 }
 
-static const struct plot_rule rules[] = {{"owner-not-checked", 1}, {0}};
+static const struct plot_rule rules[] = {{"owner-not-checked", RULE_OWNER}, {0}};
+static const struct plot_rule transfer_rules[] = {
+    {"changes-not-sent", RULE_CHANGES}, {"slice-not-closed", RULE_CLOSED}, {0}};
 
 const struct plot split_plot = {.name = "split",
                                 .about = "a shard is split while node 2 writes a key of its heir",
@@ -128,3 +188,13 @@ const struct plot split_plot = {.name = "split",
                                 .equip = equip,
                                 .answered = answered,
                                 .acts = acts};
+
+const struct plot transfer_plot = {.name = "transfer",
+                                   .about = "a key moves to a new shard and back while node 2 writes it",
+                                   .size = sizeof(struct split_story),
+                                   .rules = transfer_rules,
+                                   .look = look,
+                                   .equip = equip,
+                                   .rests = rests,
+                                   .answered = answered,
+                                   .acts = acts};
