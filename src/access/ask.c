@@ -8,6 +8,7 @@
 #include "node/node_admission.h"
 #include "node/node_shards.h"
 #include "service/kv/kv_room.h"
+#include "service/kv/tx/tx_words.h"
 
 struct open_ask {
     struct ask ask;
@@ -164,9 +165,30 @@ static bool lacks_room_for_answer(const struct ask *ask, struct span value)
     return await_room_needed(value) > 0 && command_open(ask->command, &command) && kv_room_of(command.flags) != 0;
 }
 
+/* A step that names a key of another shard gets an error in the place of a refusal. */
+static void follow_moved_keys(struct access *access, struct span answer)
+{
+    static const char strays[] = "-" TX_ERROR_STRAYS TX_STRAYS_IN_TRANSFER;
+    uint32_t numbers[2] = {0}, place = 0;
+    if (shard_is_refusal(answer))
+        node_follow_refusal(access->node, answer);
+    if (answer.size < sizeof strays || memcmp(answer.data, strays, strlen(strays)) != 0)
+        return;
+    for (size_t at = strlen(strays); at < answer.size; at++) {
+        if (answer.data[at] >= '0' && answer.data[at] <= '9')
+            numbers[place] = 10 * numbers[place] + (uint32_t)(answer.data[at] - '0');
+        else
+            place = 1;
+    }
+    node_follow_transfer(access->node, numbers[0], numbers[1]);
+    node_directory_is_outdated(access->node);
+}
+
 void ask_answered(struct access *access, uint64_t cookie, const struct answer *answer)
 {
     struct open_ask *open = place_release(&access->asks, cookie);
+    if (answer->kind == ANSWER_VALUE)
+        follow_moved_keys(access, answer->bytes);
     if (open->repeats)
         await_answered(access, &open->patience);
     const char *error = open->repeats && shard_is_refusal(answer->bytes)

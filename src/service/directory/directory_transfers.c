@@ -26,6 +26,15 @@ const struct directory_shard *directory_shard_of(const struct directory *directo
     return group == 0 ? &directory->first : listed != NULL && directory_is_shard(listed) ? &listed->shard : NULL;
 }
 
+uint32_t directory_listed_owner(const struct directory *directory, uint32_t slot)
+{
+    for (const struct directory_transfer *at = directory->transfers;
+         at < directory->transfers + directory->transfer_count; at++)
+        if (at->prefix.size == 0 && slot >= at->first_slot && slot < at->end_slot)
+            return at->giver;
+    return directory_slot_owner(directory, slot);
+}
+
 static bool has_slots(const struct directory_shard *shard)
 {
     return shard->first_slot < shard->end_slot;

@@ -20,6 +20,10 @@ const struct directory_shard *directory_shard_of(const struct directory *directo
 /* The shard that has keys of that prefix, or is getting some. NULL: there is none. */
 const struct directory_group *directory_prefix_shard(const struct directory *directory, const struct key_prefix *prefix);
 
+/* The shard, or `default`, for which that slot of the ordinary keys is listed. Unlike directory_slot_owner, this is the
+ * same at all nodes that have the same version, however far they know a transfer to have come. */
+uint32_t directory_listed_owner(const struct directory *directory, uint32_t slot);
+
 /* May it own keys now? That is so if slots are listed for it, or if it is in a transfer. */
 bool directory_may_own_slots(const struct directory *directory, uint32_t group);
 

@@ -22,6 +22,7 @@ struct kv_call {
     bool bounded;    /* and on LEVEL_BOUNDS: the command is metered (kv_meter.h) */
     int64_t time_ms; /* for printing a time to live; at least now_ms */
     uint64_t random;
+    const struct shard_scope *scope; /* of a command for all shards (shard/kv_scope.h); NULL: all the keys */
     /* Positions in the answer (kv_answer.h): */
     size_t reply_max; /* an answer that goes beyond this is dropped, on every member */
     size_t built_max; /* this member only counts what goes beyond this */

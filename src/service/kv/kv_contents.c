@@ -6,6 +6,7 @@
 #include "service/kv/hash/kv_hash.h"
 #include "service/kv/queue/kv_queue.h"
 #include "service/kv/set/kv_set.h"
+#include "service/kv/shard/kv_shard.h"
 #include "service/kv/stream/kv_stream.h"
 #include "service/kv/zset/kv_zset.h"
 
@@ -95,7 +96,7 @@ void kv_contents(struct kv_call *call)
         struct table_cursor cursor;
         kv_table_seek(kv->databases[db]->table, 0, &cursor);
         for (struct entry *entry; (entry = kv_table_next(kv->databases[db]->table, &cursor)) != NULL;)
-            if (!kv_shard_hides(&kv->shard, entry_key(entry)))
+            if (kv_shard_shows(call, entry_key(entry)))
                 mix_key(sum, kv, kv_store_find(kv, db, entry_key(entry)), true);
     }
     kv_call_bulk(call, span_of(sum, sizeof sum));

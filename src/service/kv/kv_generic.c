@@ -47,7 +47,7 @@ void kv_type(struct kv_call *call)
 void kv_dbsize(struct kv_call *call)
 {
     if (!kv_shard_refuses_database(call))
-        kv_call_count(call, (int64_t)kv_shard_count_keys(call->kv, call->db).keys);
+        kv_call_count(call, (int64_t)kv_shard_count_shown(call, call->db).keys);
 }
 
 /* Gives `to` the value and the deadline of `from`. */

@@ -84,6 +84,15 @@ void kv_notice_database(struct kv *kv, uint32_t db)
         kv_notice(kv, NOTICE_FLUSHED, 0, (struct span){0}, (struct span){0});
 }
 
+void kv_notice_slots(struct kv *kv, uint32_t first_slot, uint32_t end_slot)
+{
+    uint8_t slots[4];
+    store_u16(slots, (uint16_t)first_slot);
+    store_u16(slots + 2, (uint16_t)end_slot);
+    if ((kv->telling.wanted & WANTS_KEYS) != 0)
+        kv_notice(kv, NOTICE_FLUSHED, 0, span_of(slots, sizeof slots), (struct span){0});
+}
+
 static bool is_overdue(struct kv *kv, const struct spot *spot)
 {
     const struct entry *entry = spot->entry;

@@ -15,6 +15,10 @@ void kv_notice_found(struct kv *kv, struct spot spot);
 /* From the store: a database was flushed or swapped. */
 void kv_notice_database(struct kv *kv, uint32_t db);
 
+/* The keys of those slots go to another shard, whose notices a node may have heard before this one's last answers. This
+ * is a NOTICE_FLUSHED whose first argument has the first and the end slot, a u16 each. */
+void kv_notice_slots(struct kv *kv, uint32_t first_slot, uint32_t end_slot);
+
 /* The rare halves of the functions below. */
 void kv_notices_forget(struct kv *kv);
 void kv_notice_event(struct kv *kv, const struct spot *spot, const char *event);

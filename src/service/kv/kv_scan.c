@@ -16,9 +16,35 @@ enum {
     RANDOM_CHOICE = 16,    /* keys among which RANDOMKEY chooses */
 };
 
-static bool exists(const struct kv *kv, const struct entry *entry)
+/* A walk in the order of hashes. It passes over the entries of other slots if the scope has one slot, or none. */
+struct key_walk {
+    const struct table *table;
+    uint32_t slot_count;
+    struct table_cursor all;
+    struct slot_cursor in_slot;
+};
+
+static void walk_begin(const struct kv_call *call, uint64_t hash, struct key_walk *out)
 {
-    return entry_deadline_ms(entry) > kv->now_ms && !kv_shard_hides(&kv->shard, entry_key(entry));
+    struct shard_area area = call->scope != NULL ? call->scope->area : (struct shard_area){.end_slot = SLOT_COUNT};
+    out->table = call->kv->databases[call->db]->table;
+    out->slot_count = area.end_slot - area.first_slot;
+    if (out->slot_count == 1)
+        kv_slots_seek(call->kv, call->db, area.first_slot, hash, &out->in_slot);
+    else
+        kv_table_seek(out->table, hash, &out->all);
+}
+
+static struct entry *walk_next(struct key_walk *walk)
+{
+    if (walk->slot_count == 0)
+        return NULL;
+    return walk->slot_count == 1 ? kv_slots_next(&walk->in_slot) : kv_table_next(walk->table, &walk->all);
+}
+
+static bool exists(const struct kv_call *call, const struct entry *entry)
+{
+    return entry_deadline_ms(entry) > call->kv->now_ms && kv_shard_shows(call, entry_key(entry));
 }
 
 static bool matches(struct kv *kv, struct span pattern, struct span name)
@@ -30,7 +56,7 @@ static bool matches(struct kv *kv, struct span pattern, struct span name)
 static uint64_t answer_key(struct kv_call *call, const struct entry *entry, struct span pattern)
 {
     kv_work(call->kv, KV_STEPS_A_KEY / 2);
-    if (!exists(call->kv, entry) || !matches(call->kv, pattern, entry_key(entry)))
+    if (!exists(call, entry) || !matches(call->kv, pattern, entry_key(entry)))
         return 0;
     kv_call_bulk(call, entry_key(entry));
     return 1;
@@ -43,9 +69,9 @@ void kv_keys(struct kv_call *call)
     struct span pattern = kv_call_next(call);
     size_t begin = kv_answer_position(call);
     uint64_t count = 0;
-    struct table_cursor cursor;
-    kv_table_seek(call->kv->databases[call->db]->table, 0, &cursor);
-    for (struct entry *entry; (entry = kv_table_next(call->kv->databases[call->db]->table, &cursor)) != NULL;)
+    struct key_walk walk;
+    walk_begin(call, 0, &walk);
+    for (struct entry *entry; (entry = walk_next(&walk)) != NULL;)
         count += answer_key(call, entry, pattern);
     kv_call_array_insert(call, begin, count);
 }
@@ -95,16 +121,16 @@ static uint64_t scan_walk(struct kv_call *call, const struct scan *scan, uint64_
 {
     const struct table *table = call->kv->databases[call->db]->table;
     int64_t count = scan->count < SCAN_COUNT_MAX ? scan->count : SCAN_COUNT_MAX;
-    uint64_t last = scan->cursor;
-    struct table_cursor cursor;
+    uint64_t last = scan->cursor, end = call->scope != NULL ? call->scope->end_position : 0;
+    struct key_walk walk;
     if (scan->cursor > UINT64_MAX >> CURSOR_SHIFT)
         return 0;
-    kv_table_seek(table, scan->cursor << CURSOR_SHIFT, &cursor);
-    struct entry *entry = kv_table_next(table, &cursor);
+    walk_begin(call, scan->cursor << CURSOR_SHIFT, &walk);
+    struct entry *entry = walk_next(&walk);
     for (int64_t seen = 0; entry != NULL; seen++) {
-        if (seen >= count) {
+        if (end != 0 || seen >= count) {
             uint64_t position = kv_table_hash(table, entry_key(entry)) >> CURSOR_SHIFT;
-            if (position != last)
+            if (end != 0 ? position >= end : position != last)
                 return position;
         }
         if (seen + 1 >= count)
@@ -112,7 +138,7 @@ static uint64_t scan_walk(struct kv_call *call, const struct scan *scan, uint64_
         kv_work(call->kv, scan->by_type ? KV_STEPS_A_KEY / 2 : 0);
         if (!scan->by_type || kv_argument_is(scan->type, kv_type_name((enum kv_type)entry->type)))
             *found += answer_key(call, entry, scan->pattern);
-        entry = kv_table_next(table, &cursor);
+        entry = walk_next(&walk);
     }
     return 0;
 }
@@ -201,7 +227,7 @@ void kv_randomkey(struct kv_call *call)
     const struct table *table = call->kv->databases[call->db]->table;
     const struct entry *choice[RANDOM_CHOICE];
     uint32_t count = 0;
-    uint64_t owned = kv_shard_count_keys(call->kv, call->db).keys;
+    uint64_t owned = kv_shard_count_shown(call, call->db).keys;
     /* Where most keys are hidden, the first that is found is as good as any. */
     uint32_t wanted = owned == 0 ? 0 : owned < table->count / RANDOM_CHOICE ? 1 : RANDOM_CHOICE;
     struct table_cursor cursor;
@@ -214,7 +240,7 @@ void kv_randomkey(struct kv_call *call)
             kv_table_seek(table, 0, &cursor);
             entry = kv_table_next(table, &cursor);
         }
-        if (entry != NULL && exists(call->kv, entry))
+        if (entry != NULL && exists(call, entry))
             choice[count++] = entry;
     }
     if (count == 0)

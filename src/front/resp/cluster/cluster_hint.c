@@ -15,6 +15,7 @@
 #include "front/resp/cluster/front_referral.h"
 #include "node/node_balance.h"
 #include "node/shard/shard_leaders.h"
+#include "service/directory/directory_transfers.h"
 
 /* One MOVED is too few: redis-py changes only that slot, and loads the map after five or ten. */
 static const int64_t REDIRECTING_NS = 2 * NS_PER_S;
@@ -132,7 +133,7 @@ static bool follows_leaders(struct connection *connection)
 static const char *moved_to_leader(const struct front_call *call, uint32_t slot)
 {
     struct node *node = call->front->node;
-    uint32_t leader = node_group_leader(node, directory_slot_owner(node_directory(node), slot));
+    uint32_t leader = node_group_leader(node, directory_listed_owner(node_directory(node), slot));
     if (leader == node_id(node))
         return NULL;
     struct slot_map map;

@@ -1,7 +1,8 @@
 /* The commands that look for the keys of slots: CLUSTER COUNTKEYSINSLOT, GETKEYSINSLOT and SLOT-STATS, and CLUSTERSCAN.
  *
- * Keys are not indexed by slot, because every write would pay for that. So these commands walk through the groups with
- * SCAN, one group after another, and pick out the keys here. Other clients are served between the steps. */
+ * These commands walk with SCAN, first through `default` and all shards together, and then through each group with a
+ * prefix. They pick out the keys here, and other clients are served between the steps. Shards have an index by slot, so
+ * they are asked only for the wanted slot, and count its keys without a walk. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -11,31 +12,28 @@
 #include "front/resp/core/front_errand.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/shards/all_shards.h"
+#include "front/resp/shards/join.h"
 
-enum { ANY_SLOT = SLOT_COUNT, TAG_SIZE_MAX = 8 };
+enum { ANY_SLOT = SLOT_COUNT, TAG_SIZE_MAX = 8, STEP_KEYS = 2000, SHARD_STEP_KEYS_MIN = 10 };
 #define NO_GROUP UINT32_MAX
-static const char STEP_KEYS[] = "2000";
 static const char NO_INTEGER[] = "ERR value is not an integer or out of range";
 static const char BAD_SLOT[] = "ERR Invalid or out of range slot";
 static const char SYNTAX[] = "ERR syntax error";
 
 /* A walk through the keys. It lies at the beginning of the errand's `kept`, and its results follow it. */
 struct walk {
-    uint32_t group;
+    uint32_t group; /* 0 stands for all shards too */
     uint64_t cursor;
     uint32_t slot;               /* whose keys are wanted, or ANY_SLOT */
-    uint32_t owner;              /* of that slot, when the walk began */
     uint64_t found, wanted;      /* keys */
     uint32_t first, last, limit; /* SLOT-STATS: which slots it tells of, and of how many at most */
     int order;                   /* SLOT-STATS: 1 or -1 for rising or falling counts, 0 by slot */
-    uint32_t shards;             /* SLOT-STATS: how many had slots when the walk began */
     char tag[TAG_SIZE_MAX + 1];  /* CLUSTERSCAN: of its cursors, by which clients route it */
-    uint64_t version;            /* CLUSTERSCAN: of the directory by which its last step chose the group, or 0 */
 };
 
 static struct buffer *kept_of(const struct front_call *call)
 {
-    return &call->connection->errand->parts[0].kept;
+    return &call->connection->errand->kept;
 }
 
 static struct walk *walk_of(const struct front_call *call)
@@ -54,25 +52,27 @@ static enum front_outcome answer(struct front_call *call)
 
 /* ---- walking ---- */
 
-static bool may_have_keys(const struct directory_group *group, uint32_t slot)
-{
-    if (!directory_is_shard(group))
-        return front_group_has_keys(group);
-    return directory_group_has_keys(group) &&
-           (slot == ANY_SLOT || (slot >= group->shard.first_slot && slot < group->shard.end_slot));
-}
-
-/* Of the groups that may have keys of the slot, the one with the lowest number from `number` on, or NO_GROUP. An heir
- * has a higher number than its parent, so a walk comes to the keys that a split takes away from under it. */
-static uint32_t key_group_from(const struct front *front, uint32_t number, uint32_t slot)
+/* Of `default` and the groups with a prefix, the one with the lowest number from `number` on, or NO_GROUP. */
+static uint32_t key_group_from(const struct front *front, uint32_t number)
 {
     const struct directory *directory = node_directory(front->node);
-    uint32_t next = number == 0 ? 0 : NO_GROUP;
-    for (const struct directory_group *group = directory->groups;
-         group != NULL && group < directory->groups + directory->count; group++)
-        if (group->number >= number && group->number < next && may_have_keys(group, slot))
-            next = group->number;
-    return next;
+    for (uint32_t i = 0; number > 0 && i < directory->count; i++)
+        if (directory->groups[i].number >= number && front_group_has_keys(&directory->groups[i]))
+            return directory->groups[i].number;
+    return number == 0 ? 0 : NO_GROUP;
+}
+
+/* False: no memory. */
+static bool address(struct front_call *call)
+{
+    const struct walk *walk = walk_of(call);
+    struct shard_area area = {.end_slot = SLOT_COUNT};
+    if (walk->slot != ANY_SLOT)
+        area = (struct shard_area){.first_slot = walk->slot, .end_slot = walk->slot + 1};
+    if (walk->group == 0)
+        return all_shards_address(call->connection, area);
+    call->connection->errand->sharded = false;
+    return errand_address(call->connection, &walk->group, 1);
 }
 
 /* The places of CLUSTERSCAN's options that SCAN has too. */
@@ -84,6 +84,8 @@ static bool is_scan_option(const struct front_call *call, uint32_t place)
 /* Sends the next SCAN, with CLUSTERSCAN's own options if that is the command. */
 static enum front_outcome step(struct front_call *call, front_control *then)
 {
+    if (!address(call))
+        return front_refuse(call, "OOM no memory left to hold the request");
     struct errand *errand = call->connection->errand;
     const struct walk *walk = walk_of(call);
     bool own_options = call->spec->op == OP_CLUSTERSCAN;
@@ -93,13 +95,14 @@ static enum front_outcome step(struct front_call *call, front_control *then)
     char digits[NUMBER_INTEGER_SIZE_MAX];
     struct buffer *command = &errand->command;
     buffer_clear(command);
-    if (!buffer_reserve(command, (size_t)front_encoded_size(&call->words, 0) + 2 * sizeof digits + sizeof STEP_KEYS))
+    if (!buffer_reserve(command, (size_t)front_encoded_size(&call->words, 0) + 3 * sizeof digits))
         return front_refuse(call, "OOM no memory left to hold the request");
     size_t at = command_begin(command, OP_SCAN, front_flags(call->connection), count);
     (void)command_argument(command, span_of(digits, number_print_u64(digits, walk->cursor)));
     if (!own_options) {
         (void)command_argument(command, span_string("COUNT"));
-        (void)command_argument(command, span_string(STEP_KEYS));
+        uint64_t keys = SHARD_STEP_KEYS_MIN + STEP_KEYS / errand->count;
+        (void)command_argument(command, span_of(digits, number_print_u64(digits, keys)));
     }
     for (uint32_t place = 2; own_options && place < call->words.count; place += 2) {
         if (!is_scan_option(call, place))
@@ -108,9 +111,10 @@ static enum front_outcome step(struct front_call *call, front_control *then)
         (void)command_argument(command, call_argument(call, place + 1));
     }
     command_end(command, at);
-    errand->parts[0].group = walk->group;
-    return one_shard_read(call, then);
+    return all_shards_scan(call, then);
 }
+
+static front_control count_in_shards;
 
 /* `room` bytes of zeros follow the walk. */
 static enum front_outcome begin(struct front_call *call, const struct walk *walk, size_t room, front_control *then)
@@ -122,25 +126,19 @@ static enum front_outcome begin(struct front_call *call, const struct walk *walk
         return front_refuse(call, "OOM no memory left to hold the request");
     memcpy(kept, walk, sizeof *walk);
     memset(kept + sizeof *walk, 0, room);
-    return step(call, then);
+    bool counts = call->spec->op == OP_CLUSTER_COUNTKEYSINSLOT && front_has_shards(call->front) &&
+                  shards_take_scopes(call->front);
+    return counts ? count_in_shards(call) : step(call, then);
 }
 
-/* Moves the walk on by the reply to its last SCAN, and gives that reply's keys. False: the command was refused. */
-static bool take_step(struct front_call *call, struct span *keys)
+/* Moves the walk on by the reply to its last SCAN, and returns that reply's keys. They lie in front.value. */
+static struct span take_step(struct front_call *call)
 {
-    const struct errand_part *failed = errand_failure(call->connection->errand);
-    if (failed != NULL) {
-        (void)front_refuse_with(call, buffer_span(&failed->answer));
-        return false;
-    }
     struct walk *walk = walk_of(call);
-    struct span rest = resp_elements(buffer_span(&call->connection->errand->parts[0].answer));
-    if (!front_number(resp_content(resp_next(&rest)), &walk->cursor) || walk->cursor == 0) {
-        walk->cursor = 0;
-        walk->group = key_group_from(call->front, walk->group + 1, walk->slot);
-    }
-    *keys = resp_elements(rest);
-    return true;
+    struct span keys = join_scan_keys(buffer_span(&call->front->value), &walk->cursor);
+    if (walk->cursor == 0)
+        walk->group = key_group_from(call->front, walk->group + 1);
+    return keys;
 }
 
 /* Counts the keys of the walk's slot, and keeps them if the command lists them. */
@@ -184,18 +182,11 @@ static bool read_slot(struct span text, uint32_t *slot)
 
 /* ---- COUNTKEYSINSLOT and GETKEYSINSLOT ---- */
 
-static enum front_outcome slot_walked(struct front_call *call)
+static front_control slot_walked;
+
+static enum front_outcome walk_on(struct front_call *call)
 {
-    struct span keys;
-    if (!take_step(call, &keys))
-        return FRONT_DONE;
-    pick_keys(call, keys);
-    struct walk *walk = walk_of(call);
-    uint32_t owner = directory_slot_owner(node_directory(call->front->node), walk->slot);
-    if (owner != walk->owner) { /* the heir has the keys that were found in its parent too, so the walk begins again */
-        *walk = (struct walk){.slot = walk->slot, .owner = owner, .wanted = walk->wanted};
-        kept_of(call)->size = sizeof *walk;
-    }
+    const struct walk *walk = walk_of(call);
     if (walk->group != NO_GROUP && walk->found < walk->wanted)
         return step(call, slot_walked);
     buffer_clear(&call->front->value);
@@ -204,6 +195,34 @@ static enum front_outcome slot_walked(struct front_call *call)
     else
         reply_picked(call, &call->front->value);
     return answer(call);
+}
+
+static enum front_outcome slot_walked(struct front_call *call)
+{
+    pick_keys(call, take_step(call));
+    return walk_on(call);
+}
+
+static enum front_outcome shards_counted(struct front_call *call)
+{
+    const struct errand *errand = call->connection->errand;
+    if (errand_failure(errand) != NULL)
+        return front_refuse_with(call, buffer_span(&errand_failure(errand)->answer));
+    uint64_t count;
+    for (uint32_t i = 0; i < errand->count; i++)
+        if (front_number(resp_content(buffer_span(&errand->parts[i].answer)), &count))
+            walk_of(call)->found += count;
+    walk_of(call)->group = key_group_from(call->front, 1);
+    return walk_on(call);
+}
+
+static enum front_outcome count_in_shards(struct front_call *call)
+{
+    if (!address(call) ||
+        command_begin(&call->connection->errand->command, OP_DBSIZE, front_flags(call->connection), 0) != 0)
+        return front_refuse(call, "OOM no memory left to hold the request");
+    command_end(&call->connection->errand->command, 0);
+    return all_shards_ask(call, true, shards_counted);
 }
 
 /* Tools take a master with keys in a slot for an owner of it. So the spare master tells only of its own slot, and so
@@ -216,8 +235,7 @@ static enum front_outcome walk_slot(struct front_call *call, uint32_t slot, uint
     bool only_own = map.by_shards
                         ? cluster_mode_of(call->connection) == CLIENT_MODE_CLUSTER && map_node_is_master(&map.nodes[0])
                         : cluster_shows_no_keys(call->connection);
-    const struct walk walk = {
-        .slot = slot, .owner = directory_slot_owner(node_directory(call->front->node), slot), .wanted = wanted};
+    const struct walk walk = {.slot = slot, .wanted = wanted};
     if (owner == NULL || owner->self || !only_own)
         return begin(call, &walk, 0, slot_walked);
     connection_answer_new(call->connection,
@@ -263,34 +281,15 @@ static int compare_counts(const void *left, const void *right)
     return a->rank != b->rank ? (a->rank > b->rank ? 1 : -1) : (a->slot > b->slot) - (a->slot < b->slot);
 }
 
-/* It rises with every split, since shards never merge. */
-static uint32_t listed_shards(const struct front *front)
-{
-    const struct directory *directory = node_directory(front->node);
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < directory->count; i++)
-        count += directory->groups[i].shard.standing == SHARD_LISTED;
-    return count;
-}
-
 static enum front_outcome stats_walked(struct front_call *call)
 {
-    struct span keys;
-    if (!take_step(call, &keys))
-        return FRONT_DONE;
+    struct span keys = take_step(call);
     struct walk *walk = walk_of(call);
     struct slot_count *counts = (struct slot_count *)(kept_of(call)->data + sizeof *walk);
     for (struct span key; (key = resp_next(&keys)).size > 0;) {
         uint32_t slot = slot_of_key(resp_content(key));
         if (slot >= walk->first && slot <= walk->last)
             counts[slot - walk->first].count++;
-    }
-    uint32_t shards = listed_shards(call->front);
-    if (shards != walk->shards) { /* an heir has keys that were counted in its parent, so the walk begins again */
-        walk->shards = shards;
-        walk->group = 0;
-        walk->cursor = 0;
-        memset(counts, 0, (walk->last - walk->first + 1) * sizeof *counts);
     }
     if (walk->group != NO_GROUP)
         return step(call, stats_walked);
@@ -369,8 +368,7 @@ enum front_outcome cluster_slot_stats(struct front_call *call)
 {
     if (is_refused(call))
         return FRONT_DONE;
-    struct walk walk = {
-        .slot = ANY_SLOT, .last = SLOT_COUNT - 1, .limit = SLOT_COUNT, .shards = listed_shards(call->front)};
+    struct walk walk = {.slot = ANY_SLOT, .last = SLOT_COUNT - 1, .limit = SLOT_COUNT};
     bool by_range = front_same(call_argument(call, 2), "slotsrange") && call->words.count == 5;
     if (!by_range && !front_same(call_argument(call, 2), "orderby")) {
         front_wrong_subcommand(call, &call->front->value);
@@ -389,22 +387,16 @@ enum front_outcome cluster_slot_stats(struct front_call *call)
 /* ---- CLUSTERSCAN ----
  *
  * A cursor is "GROUP-{TAG}-POSITION". Clients send the command to the owner of the cursor's slot, which the tag gives.
- * The position is SCAN's cursor in that group, and means the same at every node. With shards, GROUP is followed by a
- * dot and the version of the directory, since a node with an older one would pass over the shards that it lacks. */
+ * The position is SCAN's cursor in that group, and means the same at every node. Nodes of level 10 walk through one
+ * shard after the other, and put a dot and a number behind GROUP. Such a walk begins again here. */
 
 static enum front_outcome scanned(struct front_call *call)
 {
-    struct span keys;
-    if (!take_step(call, &keys))
-        return FRONT_DONE;
-    pick_keys(call, keys);
+    pick_keys(call, take_step(call));
     const struct walk *walk = walk_of(call);
-    char cursor[4 * NUMBER_INTEGER_SIZE_MAX + TAG_SIZE_MAX] = "0", version[NUMBER_INTEGER_SIZE_MAX + 1] = "";
-    if (front_has_shards(call->front))
-        snprintf(version, sizeof version, ".%llu", (unsigned long long)node_directory(call->front->node)->version);
+    char cursor[4 * NUMBER_INTEGER_SIZE_MAX + TAG_SIZE_MAX] = "0";
     if (walk->group != NO_GROUP)
-        snprintf(cursor, sizeof cursor, "%u%s-{%s}-%llu", walk->group, version, walk->tag,
-                 (unsigned long long)walk->cursor);
+        snprintf(cursor, sizeof cursor, "%u-{%s}-%llu", walk->group, walk->tag, (unsigned long long)walk->cursor);
     struct buffer *reply = &call->front->value;
     buffer_clear(reply);
     (void)reply_array(reply, 2);
@@ -434,10 +426,12 @@ static bool read_cursor(struct span text, struct walk *walk)
     if (!take_until(&text, "-{", &head) || !take_until(&text, "}-", &tag))
         return false;
     struct span group = head;
-    if ((take_until(&head, ".", &group) && !front_number(head, &walk->version)) || !front_number(group, &number) ||
-        number >= NO_GROUP || !front_number(text, &walk->cursor) || tag.size == 0 || tag.size > TAG_SIZE_MAX)
+    bool is_older = take_until(&head, ".", &group);
+    if ((is_older && !front_number(head, &number)) || !front_number(group, &number) || number >= NO_GROUP ||
+        !front_number(text, &walk->cursor) || tag.size == 0 || tag.size > TAG_SIZE_MAX)
         return false;
-    walk->group = (uint32_t)number;
+    walk->group = is_older ? 0 : (uint32_t)number;
+    walk->cursor = is_older ? 0 : walk->cursor;
     memcpy(walk->tag, tag.data, tag.size);
     return true;
 }
@@ -482,10 +476,7 @@ enum front_outcome cluster_scan(struct front_call *call)
     const char *error = read_scan(call, &walk);
     if (error != NULL)
         return front_refuse(call, error);
-    if (walk.version > node_directory(call->front->node)->version)
-        return front_refuse(call,
-                            "TRYAGAIN this node has not learnt of all shards that the cursor needs; send it again");
-    uint32_t group = key_group_from(call->front, walk.group, walk.slot);
+    uint32_t group = key_group_from(call->front, walk.group);
     if (group == NO_GROUP) { /* the last group has been dropped */
         (void)reply_append(&call->front->value, span_string("*2\r\n$1\r\n0\r\n*0\r\n"));
         return answer(call);

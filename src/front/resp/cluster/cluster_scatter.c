@@ -10,13 +10,13 @@
 #include "front/resp/tx/tx.h"
 #include "node/shard/shard_leaders.h"
 
-/* The keys of a group with a prefix share their slots with those of shards. */
+/* The keys of a group or a shard with a prefix share their slots with those of the other shards. */
 static bool is_shard(const struct directory *directory, uint32_t number)
 {
-    if (number == 0 || directory->prefix_count == 0)
+    if (number == 0 || directory->prefix_count + directory->claims.count == 0)
         return number != 0;
     const struct directory_group *group = directory_find_number(directory, number);
-    return group != NULL && directory_is_shard(group);
+    return group != NULL && directory_is_shard(group) && group->shard.prefix.size == 0;
 }
 
 /* Notices for monitors and client-side caches rely on answers that come in the order of the requests. */

@@ -1,6 +1,7 @@
 /* Which keys a node of a sharded cluster reports in cluster mode. Clients merge KEYS, SCAN and DBSIZE over the masters,
  * so each master reports the shards that the map gives it, and a replica reports those of its master. The groups with a
- * prefix have keys in all slots; the owner of slot 0 reports them. */
+ * prefix have keys in all slots; the owner of slot 0 reports them. The keys of a prefix that is kept together go by
+ * their slots. */
 #include "contract/tool_name.h"
 #include "front/resp/cluster/cluster.h"
 #include "front/resp/cluster/slot_map.h"
@@ -33,15 +34,14 @@ static bool asks_for_share(const struct connection *connection, struct slot_map 
     return (op == OP_KEYS || op == OP_SCAN || op == OP_DBSIZE || op == OP_RANDOMKEY) && sees_share(connection, map);
 }
 
-uint32_t cluster_share_from(const struct connection *connection, uint32_t slot)
+void cluster_clear_others_slots(const struct connection *connection, uint8_t slots[SLOT_COUNT])
 {
     struct slot_map map;
-    if (slot == SLOT_COUNT || !asks_for_share(connection, &map))
-        return slot;
+    if (!asks_for_share(connection, &map))
+        return;
     for (const struct slot_range *range = map.ranges; range < map.ranges + map.range_count; range++)
-        if (range->master == map.nodes[0].master && range->last >= slot)
-            return range->first > slot ? range->first : slot;
-    return SLOT_COUNT;
+        if (range->master != map.nodes[0].master)
+            memset(slots + range->first, 0, range->last + 1 - range->first);
 }
 
 uint32_t cluster_keep_share(const struct connection *connection, uint32_t *groups, uint32_t count)
@@ -52,7 +52,7 @@ uint32_t cluster_keep_share(const struct connection *connection, uint32_t *group
     uint32_t kept = 0;
     for (uint32_t i = 0; i < count; i++) {
         const struct directory_group *group = directory_find_number(node_directory(connection->front->node), groups[i]);
-        if (group == NULL || is_in_share(&map, group))
+        if (group == NULL || (is_in_share(&map, group) && group->shard.prefix.size == 0))
             groups[kept++] = groups[i];
     }
     return kept;

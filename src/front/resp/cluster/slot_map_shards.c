@@ -1,9 +1,13 @@
 /* The slot map of a sharded cluster (slot_map.h).
  *
  * Each shard's range goes to its leader. Clients know only one role for a node, so a node that leads any shard is a
- * master and nobody's replica. Every other node is the replica of one master. */
+ * master and nobody's replica. Every other node is the replica of one master.
+ *
+ * The map changes only at the end of a transfer, and leaves out the shards of prefixes. So all nodes make the same one,
+ * and a master passes on the commands for the keys that it does not have. */
 #include "front/resp/cluster/slot_map.h"
 #include "node/node_balance.h"
+#include "service/directory/directory_transfers.h"
 
 static bool is_usable(const struct slot_map *map, uint32_t id)
 {
@@ -35,13 +39,6 @@ static uint32_t master_of_shard(const struct front *front, const struct slot_map
     return lowest_usable(map);
 }
 
-/* The shards in the order of their slots; `range` NULL gives the first. */
-static const struct directory_group *shard_after(const struct directory *directory, const struct slot_range *range)
-{
-    uint32_t slot = range != NULL ? range->last + 1 : 0;
-    return slot < SLOT_COUNT ? directory_find_number(directory, directory_slot_owner(directory, slot)) : NULL;
-}
-
 /* The node with the lowest id that has no role yet, among the members of `roster` unless that is NULL. */
 static struct map_node *first_free(struct slot_map *map, const struct roster *roster)
 {
@@ -62,7 +59,7 @@ static void deal_replicas(const struct front *front, struct slot_map *map, bool 
         const struct slot_range *range = &map->ranges[i];
         bool *has_one = &served[slot_map_node(map, range->master) - map->nodes];
         if (*has_one ||
-            (with_copy && !node_roster(front->node, directory_slot_owner(directory, range->first), &roster)))
+            (with_copy && !node_roster(front->node, directory_listed_owner(directory, range->first), &roster)))
             continue;
         struct map_node *replica = first_free(map, with_copy ? &roster : NULL);
         if (replica != NULL)
@@ -88,12 +85,12 @@ void slot_map_assign_shards(const struct front *front, struct slot_map *map)
     const struct directory *directory = node_directory(front->node);
     if (lowest_usable(map) == 0)
         map->nodes[0].usable = map->serves; /* it is leaving, but the client can reach nobody else */
-    const struct directory_group *shard = lowest_usable(map) != 0 ? shard_after(directory, NULL) : NULL;
-    while (shard != NULL && map->range_count < SLOT_MAP_RANGES_MAX) {
-        struct slot_range *range = &map->ranges[map->range_count++];
-        *range = (struct slot_range){shard->shard.first_slot, shard->shard.end_slot - 1,
-                                     master_of_shard(front, map, shard->number)};
-        shard = shard_after(directory, range);
+    for (uint32_t slot = 0; lowest_usable(map) != 0 && slot < SLOT_COUNT && map->range_count < SLOT_MAP_RANGES_MAX;) {
+        uint32_t owner = directory_listed_owner(directory, slot), end = directory_slots_end(directory, owner);
+        if (end <= slot)
+            break;
+        map->ranges[map->range_count++] = (struct slot_range){slot, end - 1, master_of_shard(front, map, owner)};
+        slot = end;
     }
     assign_replicas(front, map);
     /* A master's epoch is its id, and the cluster's epoch must not be lower than any master's. */

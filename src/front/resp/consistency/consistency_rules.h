@@ -11,6 +11,8 @@
 #define CONSISTENCY_DIRECTORY_UNCHECKED "consistency:directory-unchecked"
 /* A session that has used a new shard reads a copy of its parent from before the split. */
 #define CONSISTENCY_SPLIT_UNCHECKED "consistency:split-unchecked"
+/* A session reads a copy of a shard that has not finished the transfers which the directory has listed for it. */
+#define CONSISTENCY_TRANSFER_UNCHECKED "consistency:transfer-unchecked"
 /* A transaction over several groups adds none of them to the session. */
 #define CONSISTENCY_TRANSACTION_UNNOTED "consistency:transaction-unnoted"
 /* A copy that was confirmed once serves bounded reads however long ago that was. */
@@ -20,6 +22,7 @@
 
 #define CONSISTENCY_RULES                                                                                              \
     CONSISTENCY_INDEX_UNCHECKED, CONSISTENCY_DIRECTORY_UNCHECKED, CONSISTENCY_SPLIT_UNCHECKED,                         \
-        CONSISTENCY_TRANSACTION_UNNOTED, CONSISTENCY_AGE_UNCHECKED, CONSISTENCY_AGE_FROM_ANSWER
+        CONSISTENCY_TRANSACTION_UNNOTED, CONSISTENCY_AGE_UNCHECKED, CONSISTENCY_AGE_FROM_ANSWER,                       \
+        CONSISTENCY_TRANSFER_UNCHECKED
 
 #endif

@@ -6,6 +6,7 @@
 #include "front/resp/core/front_rules.h"
 #include "node/capabilities.h"
 #include "node/node_shards.h"
+#include "service/directory/directory_transfers.h"
 
 /* With more floors than these a session forgets them. Only one at the level `session` keeps one for every group. */
 enum { FLOORS_MAX = 2 * FRONT_GROUPS_MAX, UNUSED_FLOORS_MAX = 64 };
@@ -189,6 +190,15 @@ void read_session_hear_ask(struct front *front, uint64_t cookie, const struct an
 
 /* ---- reading ---- */
 
+/* The receiver may have answered for keys that this copy still has. A receiver's own copy is safe, since it refuses
+ * the keys that it has not got yet. */
+static bool may_precede_transfer(const struct front *front, uint32_t group)
+{
+    const struct directory_shard *listed = directory_shard_of(node_directory(front->node), group);
+    const struct kv_shard *shard = listed != NULL && listed->transfer != 0 ? node_shard(front->node, group) : NULL;
+    return shard != NULL && (shard->transfer.number < listed->transfer || shard->transfer.role == TRANSFER_GIVES);
+}
+
 /* Does the copy still have slots that the directory, or the session, knows to be an heir's? */
 static bool precedes_split(struct connection *connection, uint32_t group)
 {
@@ -196,10 +206,10 @@ static bool precedes_split(struct connection *connection, uint32_t group)
     const struct directory *directory = node_directory(front->node);
     const struct kv_shard *shard = directory->shard_count > 0 ? node_shard(front->node, group) : NULL;
     struct read_session *session = connection->session;
-    if (shard == NULL)
+    if (shard == NULL || shard->transfer.number != 0)
         return false;
     uint32_t end_slot = shard->has_range ? shard->end_slot : SLOT_COUNT;
-    if (end_slot > 0 && directory_slot_owner(directory, end_slot - 1) != group)
+    if (end_slot > 0 && directory_listed_owner(directory, end_slot - 1) != group)
         return true;
     if (session == NULL || !session->may_have_heirs)
         return false;
@@ -234,6 +244,8 @@ bool read_session_allows(struct connection *connection, uint32_t group, uint64_t
     if (index < read_session_floor(session, group) && !front_rule_is_off(front, CONSISTENCY_INDEX_UNCHECKED))
         return false;
     if (directory_is_behind(connection) && !front_rule_is_off(front, CONSISTENCY_DIRECTORY_UNCHECKED))
+        return false;
+    if (may_precede_transfer(front, group) && !front_rule_is_off(front, CONSISTENCY_TRANSFER_UNCHECKED))
         return false;
     return !precedes_split(connection, group) || front_rule_is_off(front, CONSISTENCY_SPLIT_UNCHECKED);
 }

@@ -12,8 +12,9 @@
  * directory that a token has named. If the session does not use that group, the front asks it on the session's behalf.
  *
  * Keys change their group. So a session also has the version of the directory by which it was routed, and reads nothing
- * at a node with an older one. A new shard serves before the directory lists it; until then its floor also stands for
- * its parent at the split. A transaction has a floor in each of its groups at or behind its prepared part, and from
+ * at a node with an older one. It reads no copy of a shard that has yet to give away keys in a transfer which that
+ * directory has listed. A twin serves before the directory lists it; until then its floor also stands for its parent at
+ * the split. A transaction has a floor in each of its groups at or behind its prepared part, and from
  * there on a read of its keys is deferred or sees its writes. */
 #ifndef LOCKSTEP_FRONT_CONSISTENCY_READ_SESSION_H
 #define LOCKSTEP_FRONT_CONSISTENCY_READ_SESSION_H

@@ -45,7 +45,7 @@ struct slot {
     uint8_t room, room_needed; /* for its answer: what it carries, and what it was deferred for; or 0 */
     uint8_t kind, meaning;
     uint16_t op;
-    uint16_t key_slot; /* plus 1: of the first key that a script without declared keys has named; or 0 */
+    uint16_t key_slot; /* where the first key of a script without declared keys belongs (tx/defer.c); or 0 */
     bool answered;
     bool deferred : 1, awaits : 1; /* it is to be handed in again; it has been, to wait (tx/defer.c) */
     bool only_reads : 1;           /* it is a transaction without a write */

@@ -198,7 +198,8 @@ void front_answer(void *context, uint64_t cookie, const struct answer *answer)
             park_the_rest(connection);
             return;
         }
-        if ((slot->bytes != NULL || slot->awaits || connection->deferred > 0 || await_is_deferred(answer->bytes)) &&
+        if ((slot->bytes != NULL || slot->awaits || connection->deferred > 0 || await_is_deferred(answer->bytes) ||
+             answer->kind == ANSWER_REFUSED) &&
             defer_hears(connection, sequence, answer))
             return;
         answer = count_answer(connection, sequence, slot, answer, &amended);

@@ -6,7 +6,8 @@
 
 static struct errand_part part_for(struct heap *heap, uint32_t group)
 {
-    return (struct errand_part){.group = group, .answer.heap = heap, .kept.heap = heap, .command.heap = heap};
+    return (struct errand_part){
+        .group = group, .answer.heap = heap, .kept.heap = heap, .command.heap = heap, .areas.heap = heap};
 }
 
 bool errand_begin(struct connection *connection, const uint32_t *groups, uint32_t count)
@@ -22,6 +23,8 @@ bool errand_begin(struct connection *connection, const uint32_t *groups, uint32_
         return false;
     }
     buffer_init(&errand->command, heap);
+    buffer_init(&errand->kept, heap);
+    errand->scope.area.end_slot = SLOT_COUNT;
     errand->count = count;
     errand->patience_ns = node_request_timeout_ns(connection->front->node);
     errand->sharded = node_directory(connection->front->node)->shard_count > 0;
@@ -48,7 +51,19 @@ void errand_remove_part(struct errand *errand, uint32_t place)
     buffer_free(&part->answer);
     buffer_free(&part->kept);
     buffer_free(&part->command);
+    buffer_free(&part->areas);
     memmove(part, part + 1, (--errand->count - place) * sizeof *part);
+}
+
+bool errand_address(struct connection *connection, const uint32_t *groups, uint32_t count)
+{
+    while (connection->errand->count > 0)
+        errand_remove_part(connection->errand, connection->errand->count - 1);
+    connection->errand->answer_bytes = 0;
+    for (uint32_t i = 0; i < count; i++)
+        if (errand_add_part(connection, groups[i]) == NULL)
+            return false;
+    return true;
 }
 
 void errand_free(struct connection *connection)
@@ -59,6 +74,7 @@ void errand_free(struct connection *connection)
     while (errand->count > 0)
         errand_remove_part(errand, errand->count - 1);
     buffer_free(&errand->command);
+    buffer_free(&errand->kept);
     heap_free(connection->front->heap, errand);
     connection->errand = NULL;
 }
@@ -72,7 +88,8 @@ static void part_done(const struct ask *ask, const struct answer *answer)
 static bool part_read_here(struct connection *connection, struct errand_part *part, struct span command)
 {
     buffer_clear(&part->answer);
-    part->reached = connection->errand->read && command_by_op(connection->last_op)->kind == COMMAND_READ &&
+    part->reached = connection->errand->read && !connection->errand->spurns_copies &&
+                    command_by_op(connection->last_op)->kind == COMMAND_READ &&
                     consistency_read_here(connection, part->group, command, &part->answer);
     if (!part->reached)
         buffer_clear(&part->answer);

@@ -7,6 +7,7 @@
 #define LOCKSTEP_FRONT_FRONT_ERRAND_H
 
 #include "front/resp/core/front_internal.h"
+#include "service/kv/shard/kv_scope.h"
 
 struct errand_part {
     uint32_t group, sequence;
@@ -15,13 +16,22 @@ struct errand_part {
     struct buffer kept;                  /* by one step for the next */
     struct buffer command;               /* in the place of the errand's, unless empty */
     bool settled;                        /* it keeps its answer, and is not asked again */
-    uint32_t first_slot, end_slot, heir; /* as a shard has answered (shards/all_shards.h) */
+    /* Of a question to a shard (shards/shard_cover.h): */
+    bool is_wrapped;     /* so its answer says which keys it had */
+    bool is_for_gap;     /* that the other answers have left */
+    bool is_probe;       /* it only asks who owns that gap */
+    struct buffer areas; /* the keys that the answer is about, and then the areas that it lacks among those */
+    uint32_t heir;
 };
 
 struct errand {
     uint64_t answer_bytes; /* of the large answers that its parts have got; they count in the reserve */
     struct buffer command;
+    struct buffer kept;       /* by one step for the next */
+    struct shard_scope scope; /* of a read for all shards; at first all keys */
+    uint32_t missing_slots;   /* when the gaps were last asked for */
     bool read, sent;
+    bool spurns_copies; /* this node's own copies have left a gap */
     bool sharded;       /* the node knew of shards when it began */
     bool gives_up;      /* on a group that does not answer, even if its client waits through outages */
     bool default_waits; /* `default` gets the change only when all others have taken it (shards/all_shards.h) */
@@ -43,6 +53,8 @@ struct errand {
 
 /* Gives the connection an errand to these groups. False: it has stalled for its unanswered requests, or is broken. */
 bool errand_begin(struct connection *connection, const uint32_t *groups, uint32_t count);
+/* Replaces the parts, and moves the errand in memory. False when memory is lacking. */
+bool errand_address(struct connection *connection, const uint32_t *groups, uint32_t count);
 /* This moves the errand in memory. NULL when memory is lacking. */
 struct errand_part *errand_add_part(struct connection *connection, uint32_t group);
 void errand_remove_part(struct errand *errand, uint32_t place);

@@ -8,7 +8,6 @@
  * With shards all of them may be in a MULTI, and a change of whole databases, functions or settings is a transaction
  * (tx/tx_stages.c). For the rest see shards/all_shards.h. */
 #include "base/hash.h"
-#include "base/number.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/members/membership.h"
 #include "front/resp/shards/all_shards.h"
@@ -96,11 +95,14 @@ static void join_answers(const struct front_call *call, struct buffer *out)
 {
     const struct front *front = call->front;
     const struct errand *errand = call->connection->errand;
-    struct span answers[FRONT_GROUPS_MAX];
+    struct span *answers = heap_alloc(front->heap, errand->count * sizeof *answers);
+    if (answers == NULL)
+        return;
     for (uint32_t i = 0; i < errand->count; i++)
         answers[i] = buffer_span(&errand->parts[i].answer);
     uint64_t random = hash_mix(front->options.seed, front->counters.commands);
     join_from_groups(call->spec->op, answers, errand->count, random, out);
+    heap_free(front->heap, answers);
 }
 
 /* ---- changing ---- */
@@ -212,75 +214,12 @@ static enum front_outcome change(struct front_call *call)
     return all_shards_try_library(call, hand_in_change);
 }
 
-/* ---- SCAN ----
- *
- * All groups are asked with the client's cursor, which is a position in the order of hashes, and the least of their
- * cursors is the next. Those that went further are cut back to it: at the first key that they name when asked from
- * there. So cursors mean the same whichever groups come and go. */
+/* ---- reads ---- */
 
-static uint64_t scan_least(const struct errand *errand)
+static enum front_outcome scanned(struct front_call *call)
 {
-    uint64_t least = 0, cursor;
-    for (uint32_t i = 0; i < errand->count; i++) {
-        (void)join_scan_keys(buffer_span(&errand->parts[i].kept), &cursor);
-        if (cursor != 0 && (least == 0 || cursor < least))
-            least = cursor;
-    }
-    return least;
+    return answer(call, &call->front->value);
 }
-
-/* Appends the values that stand before `end`, and counts them. */
-static uint64_t gather(struct buffer *out, struct span values, struct span end)
-{
-    uint64_t count = 0;
-    for (struct span value; (value = resp_next(&values)).size > 0 && !span_equal(value, end); count++)
-        (void)reply_append(out, value);
-    return count;
-}
-
-static enum front_outcome scan_answer(struct front_call *call)
-{
-    const struct errand *errand = call->connection->errand;
-    struct buffer *keys = &call->front->text, *value = &call->front->value;
-    uint64_t count = 0, cursor;
-    buffer_clear(keys);
-    for (uint32_t i = 0; i < errand->count; i++) {
-        struct span later = join_scan_keys(buffer_span(&errand->parts[i].answer), &cursor); /* none after an error:
-                                                                                                   keys come twice */
-        count += gather(keys, join_scan_keys(buffer_span(&errand->parts[i].kept), &cursor), resp_next(&later));
-    }
-    char digits[NUMBER_INTEGER_SIZE_MAX];
-    buffer_clear(value);
-    (void)reply_array(value, 2);
-    (void)reply_bulk(value, span_of(digits, number_print_u64(digits, scan_least(errand))));
-    (void)reply_array(value, count);
-    (void)reply_append(value, buffer_span(keys));
-    return answer(call, value);
-}
-
-static enum front_outcome scan_further(struct front_call *call)
-{
-    struct errand *errand = call->connection->errand;
-    for (uint32_t i = 0; i < errand->count; i++) {
-        errand->parts[i].kept = errand->parts[i].answer;
-        buffer_init(&errand->parts[i].answer, call->front->heap);
-    }
-    uint64_t least = scan_least(errand);
-    struct buffer *command = &errand->command;
-    char digits[NUMBER_INTEGER_SIZE_MAX];
-    if (least == 0 || !buffer_reserve(command, sizeof digits))
-        return scan_answer(call);
-    buffer_clear(command);
-    uint32_t count = words_for_groups(call).count;
-    size_t at = command_begin(command, OP_SCAN, front_flags(call->connection), count - 1);
-    (void)command_argument(command, span_of(digits, number_print_u64(digits, least)));
-    for (uint32_t i = 2; i < count; i++)
-        (void)command_argument(command, call_argument(call, i));
-    command_end(command, at);
-    return errand_ask(call, true, scan_answer);
-}
-
-/* ---- other reads ---- */
 
 static enum front_outcome join(struct front_call *call)
 {
@@ -290,8 +229,6 @@ static enum front_outcome join(struct front_call *call)
     uint16_t op = call->spec->op;
     if (failed != NULL)
         return answer(call, &failed->answer);
-    if (op == OP_SCAN)
-        return scan_further(call);
     if (op == OP_SCRIPT_EXISTS && errand->sharded)
         return shard_scripts_exist(call);
     buffer_clear(&front->value);
@@ -323,5 +260,5 @@ enum front_outcome front_everywhere(struct front_call *call)
     if (call->spec->kind != COMMAND_READ)
         return errand_look(call, OP_GROUP_DIRECTORY, change);
     encode_for_groups(call);
-    return all_shards_ask(call, true, join);
+    return call->spec->op == OP_SCAN ? all_shards_scan(call, scanned) : all_shards_ask(call, true, join);
 }

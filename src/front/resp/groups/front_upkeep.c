@@ -107,7 +107,8 @@ bool front_unbind_in_shards(struct front *front)
         const struct directory_group *group = &directory->groups[i];
         uint64_t index;
         bool has_prefix = front_group_has_keys(group);
-        bool may_bind = has_prefix || directory_slot_owner(directory, group->shard.first_slot) == group->number;
+        bool may_bind = has_prefix || group->shard.standing == SHARD_LISTED ||
+                        directory_slot_owner(directory, group->shard.first_slot) == group->number;
         bool is_read = (has_prefix || group->shard.standing == SHARD_LISTED) &&
                        node_copy_index(front->node, group->number, &index);
         if (may_bind && !is_read && node_reaches_remotely(front->node, group->number))

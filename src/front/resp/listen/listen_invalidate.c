@@ -1,10 +1,12 @@
 /* Tracked keys, and their invalidations (listening.h). As in Redis a key is known by its name, whatever its database,
  * and is forgotten once it has been invalidated. */
 #include "base/hash.h"
+#include "base/key_slot.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
+#include "front/resp/listen/listen_split.h"
 
-enum { TRIMMED_A_TURN_MAX = 1024 };
+enum { TRIMMED_A_TURN_MAX = 1024, SIFTED_KEYS_MAX = 16384 };
 
 /* Who gets a connection's invalidations; NULL: nobody can. */
 static struct connection *receiver_of(struct connection *connection)
@@ -81,6 +83,29 @@ void listen_invalidate_all(struct front *front)
         if (listener_tracking(front->places[entry.place].connection).flags != 0) /* else it has yet to begin */
             invalidate(front->places[entry.place].connection, NULL);
     audience_clear(&front->listening.keys);
+}
+
+/* Nobody knows which keys the clients of BCAST have. */
+static void invalidate_broadcasts(struct front *front)
+{
+    struct audience_walk walk = audience_from(&front->listening.audiences[AUDIENCE_TRACKERS], 0);
+    for (struct audience_entry entry; audience_next(&walk, &entry);)
+        if ((listener_tracking(front->places[entry.place].connection).flags & TRACKING_BCAST) != 0)
+            invalidate(front->places[entry.place].connection, NULL);
+}
+
+void listen_invalidate_slots(struct front *front, uint32_t first_slot, uint32_t end_slot)
+{
+    struct buffer keys = {.heap = front->heap};
+    struct audience_walk walk = audience_from(&front->listening.keys, 0);
+    bool is_listed = audience_count(&front->listening.keys) <= SIFTED_KEYS_MAX;
+    for (struct audience_entry entry; is_listed && audience_next(&walk, &entry);)
+        if (slot_of_key(entry.name) - first_slot < end_slot - first_slot)
+            is_listed = command_argument(&keys, entry.name);
+    for (struct span rest = buffer_span(&keys), key; is_listed && argument_next(&rest, &key);)
+        listen_invalidate(front, key, NULL);
+    buffer_free(&keys);
+    (is_listed ? invalidate_broadcasts : listen_invalidate_all)(front);
 }
 
 void listen_unnoticed(struct connection *asker, uint32_t sequence)

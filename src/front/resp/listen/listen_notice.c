@@ -1,6 +1,7 @@
 /* From the notices of a delivery to those who listen (listening.h). Called inside node_turn and node_read_local, so it
  * hands nothing in, and leaves the front's shared buffers alone. */
 #include "front/resp/core/front_internal.h"
+#include "front/resp/listen/listen_split.h"
 #include "front/resp/memory/front_node_memory.h"
 #include "node/capabilities.h"
 
@@ -35,7 +36,8 @@ static unsigned tell_overdue(struct front *front, struct span notices)
 static void tell_in_order(struct front *front, struct span notices, struct connection *asker)
 {
     bool flushed = false; /* by the notice before: FLUSHALL makes one for each database */
-    for (struct command notice; command_next(&notices, &notice); flushed = notice.op == NOTICE_FLUSHED) {
+    for (struct command notice; command_next(&notices, &notice);
+         flushed = notice.op == NOTICE_FLUSHED && notice_argument(&notice, 0).size == 0) {
         switch ((enum notice_kind)notice.op) {
         case NOTICE_SUBSCRIBED:
         case NOTICE_UNSUBSCRIBED:
@@ -54,7 +56,10 @@ static void tell_in_order(struct front *front, struct span notices, struct conne
             listen_invalidate(front, notice_argument(&notice, 0), notice.op == NOTICE_WRITTEN ? asker : NULL);
             break;
         case NOTICE_FLUSHED:
-            if (!flushed)
+            if (notice_argument(&notice, 0).size == 4)
+                listen_invalidate_slots(front, load_u16(notice_argument(&notice, 0).data),
+                                        load_u16(notice_argument(&notice, 0).data + 2));
+            else if (!flushed)
                 listen_invalidate_all(front);
             break;
         case NOTICE_COMMANDS_MISSED:

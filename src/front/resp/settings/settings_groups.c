@@ -100,7 +100,7 @@ static bool encode_for_default(struct front *front, const struct shared_settings
     if (!known_group_has_level(&front->access, 0, LEVEL_SHARDS))
         return front_settings_encode(values, out);
     buffer_clear(&front->text);
-    return front_settings_encode(values, &front->text) && all_shards_wrap(buffer_span(&front->text), false, out);
+    return front_settings_encode(values, &front->text) && all_shards_wrap(buffer_span(&front->text), false, NULL, out);
 }
 
 /* The groups of this node get them at once too, so that they come before anything of its clients. */

@@ -1,27 +1,58 @@
 /* An errand to all shards (all_shards.h). */
 #include "front/resp/shards/all_shards.h"
 
+#include "access/known_group.h"
 #include "base/time.h"
+#include "contract/level.h"
 #include "front/resp/cluster/cluster.h"
 #include "front/resp/core/front_rules.h"
 #include "front/resp/core/front_text.h"
+#include "front/resp/shards/shard_cover.h"
 #include "front/resp/shards/shards_rules.h"
+#include "service/directory/directory_transfers.h"
 #include "service/kv/script/library_trial.h"
 
 static const int64_t LOOK_AGAIN_NS = 5 * NS_PER_MS;
 
-bool all_shards_begin(struct connection *connection, bool with_prefix_groups)
+/* Returns how many groups it has chosen. */
+static uint32_t choose(struct connection *connection, bool with_prefix_groups, struct shard_area area,
+                       uint32_t groups[FRONT_GROUPS_MAX])
 {
     struct node *node = connection->front->node;
     const struct directory *directory = node_directory(node);
-    uint32_t groups[FRONT_GROUPS_MAX], count = 0;
+    bool takes_all = area.end_slot - area.first_slot == SLOT_COUNT;
+    uint32_t count = 0;
     groups[count++] = 0;
     for (const struct directory_group *at = directory->groups; at != NULL && at < directory->groups + directory->count;
-         at++)
-        if (at->shard.standing == SHARD_LISTED ||
+         at++) {
+        bool has_some = at->shard.first_slot < area.end_slot && area.first_slot < at->shard.end_slot;
+        if ((at->shard.standing == SHARD_LISTED &&
+             (takes_all ? directory_may_own_slots(directory, at->number) : has_some)) ||
             (with_prefix_groups && front_group_has_keys(at) && node_reach_group(node, at->number)))
             groups[count++] = at->number;
-    return errand_begin(connection, groups, cluster_keep_share(connection, groups, count));
+    }
+    return cluster_keep_share(connection, groups, count);
+}
+
+bool all_shards_begin(struct connection *connection, bool with_prefix_groups)
+{
+    uint32_t groups[FRONT_GROUPS_MAX];
+    struct shard_area all = {.end_slot = SLOT_COUNT};
+    return errand_begin(connection, groups, choose(connection, with_prefix_groups, all, groups));
+}
+
+bool all_shards_address(struct connection *connection, struct shard_area area)
+{
+    uint32_t groups[FRONT_GROUPS_MAX];
+    connection->errand->scope.area = area;
+    connection->errand->sharded = front_has_shards(connection->front);
+    return errand_address(connection, groups, choose(connection, false, area, groups));
+}
+
+bool shards_take_scopes(struct front *front)
+{
+    return node_directory(front->node)->latest_transfer != 0 || node_birth_level(front->node) >= LEVEL_TRANSFERS ||
+           known_group_has_level(&front->access, 0, LEVEL_TRANSFERS);
 }
 
 static bool may_own_slots(const struct front *front, uint32_t number)
@@ -30,54 +61,28 @@ static bool may_own_slots(const struct front *front, uint32_t number)
     return number == 0 || (group != NULL && directory_is_shard(group));
 }
 
-static bool wrap(const struct errand *errand, struct errand_part *part)
+/* A shard is dropped only when it has no keys. */
+static bool is_dropped_shard(const struct front *front, const struct errand_part *part)
 {
-    return all_shards_wrap(buffer_span(&errand->command), errand->read, &part->command);
+    return part->is_wrapped && !may_own_slots(front, part->group);
 }
 
-/* Leaves the answer of the inner command in the part. False: the group has not said which slots it has. */
+/* Leaves the answer of the inner command in the part. False: the group has not said which keys it has. */
 static bool unwrap(struct errand_part *part)
 {
     if (part->answer.data[0] != '*')
         return false;
     struct covered covered = all_shards_covered(buffer_span(&part->answer));
-    part->first_slot = covered.first_slot;
-    part->end_slot = covered.end_slot;
+    struct shard_area range = {.first_slot = covered.first_slot, .end_slot = covered.end_slot};
+    buffer_clear(&part->areas);
+    if (covered.areas.size > 0)
+        (void)buffer_append(&part->areas, covered.areas.data, covered.areas.size);
+    else
+        (void)shard_area_add(&part->areas, range); /* without the memory, the slots remain a gap */
     part->heir = covered.heir;
     memmove(part->answer.data, covered.answer.data, covered.answer.size);
     part->answer.size = covered.answer.size;
     return true;
-}
-
-static const struct errand_part *part_from_slot(const struct errand *errand, uint32_t slot)
-{
-    for (const struct errand_part *part = errand->parts; part < errand->parts + errand->count; part++)
-        if (part->first_slot == slot && part->end_slot > slot)
-            return part;
-    return NULL;
-}
-
-/* The first slot that no answer covers although it should, or SLOT_COUNT. `*heir` is the latest heir of the shard that
- * ends there. */
-static uint32_t first_gap(const struct connection *connection, uint32_t *heir)
-{
-    const struct errand *errand = connection->errand;
-    *heir = errand->parts[0].heir;
-    for (uint32_t slot = 0, wanted;; slot = wanted) {
-        for (const struct errand_part *part; (part = part_from_slot(errand, slot)) != NULL; slot = part->end_slot)
-            *heir = part->heir;
-        if ((wanted = cluster_share_from(connection, slot)) == slot)
-            return slot;
-    }
-}
-
-/* A weak read may have gone to a copy of a parent from before its split. That answer has the heir's keys too. */
-static bool is_covered_by_ancestor(const struct errand *errand, const struct errand_part *part)
-{
-    for (const struct errand_part *other = errand->parts; other < part && part->end_slot > 0; other++)
-        if (other->first_slot <= part->first_slot && part->first_slot < other->end_slot)
-            return true;
-    return false;
 }
 
 static enum front_outcome finish(struct front_call *call)
@@ -86,25 +91,14 @@ static enum front_outcome finish(struct front_call *call)
     for (uint32_t i = errand->count; i-- > 0;) {
         buffer_clear(&errand->parts[i].command);
         errand->parts[i].settled = false;
-        if (is_covered_by_ancestor(errand, &errand->parts[i]))
+        if (errand->parts[i].is_probe && errand->parts[i].answer.data[0] != '-')
             errand_remove_part(errand, i);
     }
     errand->alone = NULL;
+    errand->until_ns = 0;
+    errand->missing_slots = 0;
     errand->then = errand->afterwards;
     return errand->then(call);
-}
-
-/* The shard that begins at that slot, if this node has learnt of it and it has not been asked. Otherwise 0. */
-static uint32_t shard_from_slot(const struct front *front, const struct errand *errand, uint32_t slot)
-{
-    const struct directory *directory = node_directory(front->node);
-    const struct directory_group *group = directory_find_number(directory, directory_slot_owner(directory, slot));
-    if (group == NULL || group->shard.first_slot != slot || !node_reach_group(front->node, group->number))
-        return 0;
-    for (uint32_t i = 0; i < errand->count; i++)
-        if (errand->parts[i].group == group->number)
-            return 0;
-    return group->number;
 }
 
 /* False: it has waited long enough. */
@@ -123,10 +117,11 @@ static enum front_outcome await_directory(struct front_call *call)
 {
     if (postpone(call->connection))
         return FRONT_STALL;
-    return front_refuse(call, call->connection->errand->read
-                                  ? "TRYAGAIN this node has not learnt of a new shard in time; send it again"
-                                  : "INDETERMINATE this node has not learnt of a new shard in time, so only the other "
-                                    "shards have executed it");
+    return front_refuse(call,
+                        call->connection->errand->read
+                            ? "TRYAGAIN this node has not found the shard of some slots in time; send it again"
+                            : "INDETERMINATE this node has not found the shard of some slots in time, so only the "
+                              "other shards have executed it");
 }
 
 enum step { STEP_FINISH, STEP_AWAIT_DIRECTORY, STEP_ASK_NEXT, STEP_NO_MEMORY };
@@ -145,27 +140,34 @@ static enum step last_step(struct errand *errand)
     return STEP_ASK_NEXT;
 }
 
-/* Takes in the answers, and leaves unsettled the part that is to be asked next: a new one for an heir, or `default`. */
+/* Takes in the answers, and leaves unsettled the parts that are to be asked next: new ones for gaps, or `default`. */
 static enum step next_step(struct connection *connection)
 {
     struct errand *errand = connection->errand;
     bool failed = false;
     errand->has_changed = !errand->read;
-    for (struct errand_part *part = errand->parts; part < errand->parts + errand->count; part++) {
+    for (uint32_t i = errand->count; i-- > 0;) {
+        struct errand_part *part = &errand->parts[i];
         if (part->answer.size == 0)
             return STEP_NO_MEMORY;
-        failed |= !part->settled && part->command.size > 0 && !unwrap(part);
+        bool has_failed = !part->settled && part->is_wrapped && !unwrap(part);
         part->settled = true;
+        if (has_failed && is_dropped_shard(connection->front, part))
+            errand_remove_part(errand, i);
+        else
+            failed |= has_failed;
     }
-    uint32_t heir, slot = first_gap(connection, &heir);
-    if (failed || slot == SLOT_COUNT || front_rule_is_off(connection->front, SHARD_SLOTS_UNCHECKED))
+    if (failed || front_rule_is_off(connection->front, SHARD_SLOTS_UNCHECKED))
         return last_step(errand);
-    node_follow_heir(connection->front->node, heir);
-    uint32_t group = shard_from_slot(connection->front, errand, slot);
-    if (group == 0)
-        return STEP_AWAIT_DIRECTORY;
-    struct errand_part *part = errand_add_part(connection, group);
-    return part != NULL && wrap(connection->errand, part) ? STEP_ASK_NEXT : STEP_NO_MEMORY;
+    enum cover cover = shard_cover(connection);
+    if (cover == COVER_WAIT) {
+        connection->errand->spurns_copies = true;
+        node_directory_is_outdated(connection->front->node);
+    }
+    return cover == COVER_WHOLE  ? last_step(connection->errand)
+           : cover == COVER_ASK  ? STEP_ASK_NEXT
+           : cover == COVER_WAIT ? STEP_AWAIT_DIRECTORY
+                                 : STEP_NO_MEMORY;
 }
 
 static enum front_outcome answered(struct front_call *call)
@@ -203,28 +205,26 @@ enum front_outcome all_shards_ask(struct front_call *call, bool read, front_cont
         return front_refuse(call, "ERR command larger than the limit command_bytes_max");
     errand->read = read;
     errand->afterwards = then;
-    for (struct errand_part *part = errand->parts; part < errand->parts + errand->count; part++) {
-        part->first_slot = part->end_slot = part->heir = 0;
-        if (may_own_slots(call->front, part->group) && !wrap(errand, part))
+    for (uint32_t i = errand->count; i-- > 0;) {
+        struct errand_part *part = &errand->parts[i];
+        /* The part for `default` covers nothing, so it is never thrown away. Its slots, if any, are a gap. */
+        struct shard_area area = i > 0 ? errand->scope.area : (struct shard_area){0};
+        buffer_clear(&part->areas);
+        if (part->is_for_gap || is_dropped_shard(call->front, part))
+            errand_remove_part(errand, i);
+        else if (may_own_slots(call->front, part->group) && !shard_cover_wrap(call->connection, part, area))
             return front_refuse(call, "OOM no memory left to hold the request");
     }
     errand->alone = read ? NULL : reach_heirs_alone;
     return errand_ask(call, read, answered);
 }
 
-/* Where the group's slots end according to this node's directory. */
-static uint32_t listed_end_slot(const struct directory *directory, uint32_t number)
-{
-    const struct directory_group *group = directory_find_number(directory, number);
-    if (group != NULL)
-        return group->shard.end_slot;
-    return directory_is_sharded(directory) && directory_reserved_heir(directory, 0) == NULL ? 0 : SLOT_COUNT;
-}
-
 enum front_outcome all_shards_change_default_last(struct front_call *call, front_control *then)
 {
     struct errand *errand = call->connection->errand;
-    bool has_no_slots = errand->sharded && listed_end_slot(node_directory(call->front->node), 0) == 0;
+    const struct directory *directory = node_directory(call->front->node);
+    bool has_no_slots = errand->sharded && directory_is_sharded(directory) &&
+                        directory_reserved_heir(directory, 0) == NULL && !directory_may_own_slots(directory, 0);
     errand->default_waits = errand->parts[0].settled = has_no_slots;
     return all_shards_ask(call, false, then);
 }
@@ -254,7 +254,8 @@ static bool wrap_trial(const struct front *front, struct span load, struct buffe
         whole = command_argument(&trial, argument);
     if (whole)
         command_end(&trial, 0);
-    whole = whole && all_shards_wrap(buffer_span(&trial), false, out) && out->size <= front->access.command_bytes_max;
+    whole = whole && all_shards_wrap(buffer_span(&trial), false, NULL, out) &&
+            out->size <= front->access.command_bytes_max;
     buffer_free(&trial);
     return whole;
 }
@@ -269,31 +270,4 @@ enum front_outcome all_shards_try_library(struct front_call *call, front_control
         errand->parts[i].settled = true;
     errand->afterwards = then;
     return errand_ask(call, false, default_has_tried);
-}
-
-/* ---- one group at a time ---- */
-
-static enum front_outcome one_answered(struct front_call *call)
-{
-    struct errand *errand = call->connection->errand;
-    struct errand_part *part = &errand->parts[0];
-    if (!part->settled && !unwrap(part))
-        return finish(call);
-    part->settled = true;
-    if (part->end_slot < listed_end_slot(node_directory(call->front->node), part->group))
-        return await_directory(call);
-    errand->until_ns = 0;
-    return finish(call);
-}
-
-enum front_outcome one_shard_read(struct front_call *call, front_control *then)
-{
-    struct errand *errand = call->connection->errand;
-    if (!front_has_shards(call->front) || !may_own_slots(call->front, errand->parts[0].group))
-        return errand_ask(call, true, then);
-    errand->read = true;
-    errand->afterwards = then;
-    if (!wrap(errand, &errand->parts[0]))
-        return front_refuse(call, "OOM no memory left to hold the request");
-    return errand_ask(call, true, one_answered);
 }

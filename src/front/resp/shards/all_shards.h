@@ -1,9 +1,12 @@
 /* Commands without keys in a sharded cluster.
  *
- * A node's directory may lack the newest shards. So each shard says with its answer which slots it had at that moment,
- * and the errand goes on to the heirs until every slot has been covered exactly once.
+ * A node's directory lags behind the shards. So each shard says with its answer which keys it had at that moment, and
+ * the errand goes on until every key has been covered exactly once.
  *
  *     all_shards.c       that errand
+ *     shard_cover.c      its gaps and overlaps
+ *     shard_wrap.c       the question to one shard, and its answer
+ *     shard_scan.c       SCAN
  *     join.c             from the answers of all to one
  *     shard_figures.c    INFO keyspace and DEBUG DIGEST
  *     shard_scripts.c    EVALSHA and SCRIPT EXISTS of a script that only some shards have seen */
@@ -22,7 +25,7 @@ static inline bool front_has_shards(const struct front *front)
 /* Like errand_begin, to `default` and all listed shards, and on request to the prefix groups that can be reached. In
  * cluster mode some commands cover only the node's share of the slots (cluster_keep_share). */
 bool all_shards_begin(struct connection *connection, bool with_prefix_groups);
-/* Like errand_ask. When `then` is called, either a part has an error, or the parts cover each slot once. */
+/* Like errand_ask. When `then` is called, either a part has an error, or the parts cover each key once. */
 enum front_outcome all_shards_ask(struct front_call *call, bool read, front_control *then);
 /* The same for a change that clients read back from `default` alone. That group gets it last, so it never shows what a
  * shard has missed. If another group fails, the errand loses its part for `default`. Each part must have an answer. */
@@ -30,16 +33,23 @@ enum front_outcome all_shards_change_default_last(struct front_call *call, front
 /* Has `default` try the errand's FUNCTION LOAD without storing it. A library that runs out of its budget is refused
  * then, and does not stall each node for as many budgets as it has shards. Otherwise `then` goes on. */
 enum front_outcome all_shards_try_library(struct front_call *call, front_control *then);
-/* Like errand_ask, for a read in an errand of one part. If that group has given slots to an heir, `then` is not called
- * until this node's directory lists the heir. */
-enum front_outcome one_shard_read(struct front_call *call, front_control *then);
+/* Like all_shards_ask, for the SCAN in errand.command. `then` finds the joined reply in front.value. An error is
+ * answered without it. */
+enum front_outcome all_shards_scan(struct front_call *call, front_control *then);
+/* Turns an errand to the shards that have keys in those slots. Its reads cover at least the keys of those slots, and no
+ * others if the shards take scopes. False: no memory. */
+bool all_shards_address(struct connection *connection, struct shard_area area);
+/* Does this node know that all nodes understand a scope (service/kv/shard/kv_scope.h)? */
+bool shards_take_scopes(struct front *front);
 
-/* Makes `out` the command that asks a shard to execute `inner` and to say which slots it has. False: no memory. */
-bool all_shards_wrap(struct span inner, bool read, struct buffer *out);
+/* Makes `out` the command that asks a shard to execute `inner` and to say which keys it has. `scope` may be NULL.
+ * False: no memory. */
+bool all_shards_wrap(struct span inner, bool read, const struct shard_scope *scope, struct buffer *out);
 /* Of the array that answers such a command. */
 struct covered {
     uint32_t first_slot, end_slot, heir;
     struct span answer;
+    struct span areas; /* empty unless prefixes are kept together */
 };
 struct covered all_shards_covered(struct span answer);
 

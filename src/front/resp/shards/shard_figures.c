@@ -20,7 +20,7 @@ bool shard_figures_are_wanted(const struct front_call *call)
     if (!front_has_shards(call->front))
         return false;
     if (call->spec->op == OP_DEBUG_DIGEST)
-        return !hosts_all_shards(call->front);
+        return !hosts_all_shards(call->front) || node_directory(call->front->node)->transfer_count > 0;
     return call->spec->op == OP_INFO && call->words.count == 2 && front_same(call_argument(call, 1), "keyspace") &&
            cluster_mode_of(call->connection) != CLIENT_MODE_CLUSTER;
 }

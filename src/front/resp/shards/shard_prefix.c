@@ -93,20 +93,20 @@ static enum front_outcome claimed(struct front_call *call)
     return ask(call, OP_PREFIX_ENTER, claimed_number(call), true, entered);
 }
 
-static bool has_reserved_shard(const struct directory *directory)
+static bool moves_keys(const struct directory *directory)
 {
     for (uint32_t i = 0; i < directory->count; i++)
         if (directory->groups[i].shard.standing == SHARD_RESERVED)
             return true;
-    return false;
+    return directory->transfer_count > 0;
 }
 
 enum front_outcome shard_prefix_create(struct front_call *call, bool (*encode)(struct buffer *out, const void *context),
                                        const void *context)
 {
-    if (has_reserved_shard(node_directory(call->front->node)))
-        return front_refuse(call, "TRYAGAIN a shard is being split, so the group has not been created; send it again "
-                                  "when that has ended");
+    if (moves_keys(node_directory(call->front->node)))
+        return front_refuse(call, "TRYAGAIN a shard is being split or merged, so the group has not been created; "
+                                  "send it again when that has ended");
     if (!all_shards_begin(call->connection, false))
         return FRONT_STALL;
     struct errand *errand = call->connection->errand;

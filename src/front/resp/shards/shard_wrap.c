@@ -1,16 +1,17 @@
-/* The command that asks one shard about all its keys, and its answer (all_shards.h). */
+/* The command that asks one shard about its keys, and its answer (all_shards.h). */
 #include "front/resp/core/front_text.h"
 #include "front/resp/shards/all_shards.h"
 
-bool all_shards_wrap(struct span inner, bool read, struct buffer *out)
+bool all_shards_wrap(struct span inner, bool read, const struct shard_scope *scope, struct buffer *out)
 {
     struct command command = {0};
     (void)command_open(inner, &command);
     buffer_clear(out);
-    size_t at = command_begin(out, read ? OP_SHARD_READ : OP_SHARD_UPDATE, command.flags, 1);
-    if (at == SIZE_MAX || !command_argument(out, inner))
+    if (command_begin(out, read ? OP_SHARD_READ : OP_SHARD_UPDATE, command.flags, 1) != 0 ||
+        !command_argument(out, inner) || (scope != NULL && !shard_scope_add(out, scope)))
         return false;
-    command_end(out, at);
+    store_u32(out->data + COMMAND_HEADER_SIZE, (uint32_t)(out->size - COMMAND_HEADER_SIZE - ARGUMENT_HEADER_SIZE));
+    command_end(out, 0);
     return true;
 }
 
@@ -22,9 +23,12 @@ static uint32_t take_number(struct span *values)
 
 struct covered all_shards_covered(struct span answer)
 {
-    struct covered covered = {.answer = resp_elements(answer)};
-    covered.first_slot = take_number(&covered.answer);
-    covered.end_slot = take_number(&covered.answer);
-    covered.heir = take_number(&covered.answer);
+    struct span rest = resp_elements(answer);
+    struct covered covered = {0};
+    covered.first_slot = take_number(&rest);
+    covered.end_slot = take_number(&rest);
+    covered.heir = take_number(&rest);
+    covered.answer = resp_next(&rest);
+    covered.areas = resp_content(resp_next(&rest));
     return covered;
 }

@@ -7,6 +7,8 @@
 
 /* A command without keys goes only to the shards in the node's directory, whichever slots their answers name. */
 #define SHARD_SLOTS_UNCHECKED "shard:slots-not-checked"
+/* Two shards' answers about keys are both used, although the same slots have been in both. */
+#define SHARD_OVERLAP_KEPT "shard:overlap-kept"
 /* A command that has had no answer in time is routed anew, as a refused one is. */
 #define SHARD_UNANSWERED_REROUTED "shard:unanswered-rerouted"
 /* A transaction's step that a split has made fail goes on to the heir. */
@@ -20,6 +22,6 @@
 
 #define FRONT_SHARD_RULES                                                                                              \
     SHARD_SLOTS_UNCHECKED, SHARD_UNANSWERED_REROUTED, SHARD_STEP_REROUTED, SHARD_FIRST_ATTEMPT_WAITS,                  \
-        SHARD_BATCH_UNORDERED, SHARD_READ_UNCHECKED
+        SHARD_BATCH_UNORDERED, SHARD_READ_UNCHECKED, SHARD_OVERLAP_KEPT
 
 #endif

@@ -560,24 +560,9 @@ static void a_function_can_be_called_once_it_is_loaded(void **state)
     hears(writer, ":1");
 }
 
-/* Sends CLUSTERSCAN, and replaces the cursor. True: it has found the key "a". */
-static bool scan_step(struct connection *connection, char cursor[64])
-{
-    char text[200];
-    snprintf(text, sizeof text, "CLUSTERSCAN %s", cursor);
-    send_to(connection, text);
-    pass(100);
-    struct span output = connection_output(connection);
-    snprintf(text, sizeof text, "%.*s", (int)output.size, (const char *)output.data);
-    hears(connection, text[0] == '-' ? "-TRYAGAIN *" : "\\*2 *");
-    assert_true(text[0] == '-' || sscanf(text, "*2 $%*d %63s", cursor) == 1);
-    return strstr(text, "\na\r") != NULL;
-}
-
 static void a_scan_does_not_end_early_at_a_node_that_lacks_the_newest_shard(void **state)
 {
     (void)state;
-    char cursor[64] = "0";
     struct connection *late = connect_to(3);
     fronts[1]->options.client_mode = fronts[3]->options.client_mode = CLIENT_MODE_BOTH;
     split_first();
@@ -589,14 +574,13 @@ static void a_scan_does_not_end_early_at_a_node_that_lacks_the_newest_shard(void
         assert_true(waits < 100);
         pass(100);
     }
-    assert_false(scan_step(writer, cursor) || scan_step(writer, cursor));
     assert_false(lists_heir(3));
-    assert_false(scan_step(late, cursor));
-    assert_string_not_equal(cursor, "0");
+    send_to(late, "CLUSTERSCAN 0");
+    pass(100);
     bench->lose = NULL;
     pass(3000);
-    assert_true(scan_step(late, cursor));
-    assert_string_equal(cursor, "0");
+    hears(late, "\\*2 $1 0 \\*1 $1 a");
+    ask(late, "CLUSTERSCAN 2.5-{0}-77", "\\*2 $1 0 \\*1 $1 a"); /* from a node of level 10 */
 }
 
 static void slot_stats_count_the_keys_of_every_shard(void **state)

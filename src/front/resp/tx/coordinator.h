@@ -14,6 +14,7 @@ enum { TX_GRACE_MS = 1000 };
 struct party {
     uint32_t group;
     uint32_t undo_from; /* for its next step */
+    bool is_shard;      /* or `default` while that has slots, when the transaction first needed it */
     bool joined;        /* it has a part, or may have */
     bool untold;        /* of the outcome */
     bool telling;       /* that is with the node, and is done again if it fails */

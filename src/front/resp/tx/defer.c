@@ -87,22 +87,37 @@ static uint32_t group_of(struct connection *connection, const struct slot *slot)
     if (!shards_move_keys(directory))
         return group;
     const struct directory_group *last = directory_find_number(directory, group);
+    if (slot->key_slot > SLOT_COUNT) {
+        uint32_t claim = slot->key_slot - (SLOT_COUNT + 1u);
+        return claim < directory->claims.count ? directory->claim_owners[claim] : 0;
+    }
     if (slot->key_slot > 0)
         return directory_slot_owner(directory, slot->key_slot - 1u);
     bool goes_by_keys = command_by_op(slot->op)->kind != COMMAND_FRONT || slot->meaning == MEANING_EXEC;
-    if (goes_by_keys && last != NULL && (directory_is_shard(last) || front_group_has_keys(last)))
+    if (goes_by_keys &&
+        (last == NULL ? directory->latest_transfer != 0 : directory_is_shard(last) || front_group_has_keys(last)))
         group = 0; /* one without keys must not follow the last one into its shard */
     (void)route_group_of_command(directory, span_of(slot->bytes, slot->size), &group);
     return group;
 }
 
-/* The refusal of a script without declared keys ends with the slot of the first key that it has named. */
-static void note_key_slot(struct slot *slot, struct span refusal)
+/* The refusal of a script without declared keys ends with the slot of the first key that it has named, and maybe with a
+ * blank and the beginning of that key. `key_slot` becomes 1 plus that slot, or, if a prefix claims the key, 1 plus
+ * SLOT_COUNT plus the place of that claim. */
+static void note_key_slot(const struct directory *directory, struct slot *slot, struct span refusal)
 {
+    struct span digits = shard_refusal_command(refusal), key = {0};
+    const uint8_t *blank = digits.size > 0 ? memchr(digits.data, ' ', digits.size) : NULL;
     uint64_t number;
-    if (front_runs_script(command_by_op(slot->op)) && front_number(shard_refusal_command(refusal), &number) &&
-        number < SLOT_COUNT)
-        slot->key_slot = (uint16_t)(number + 1);
+    if (blank != NULL) {
+        key = span_from(digits, (size_t)(blank + 1 - digits.data));
+        digits.size -= key.size + 1;
+    }
+    if (!front_runs_script(command_by_op(slot->op)) || !front_number(digits, &number) || number >= SLOT_COUNT)
+        return;
+    const struct prefix_claim *claim = prefix_claims_find(&directory->claims, key, (uint32_t)number);
+    slot->key_slot =
+        (uint16_t)(1 + (claim != NULL ? SLOT_COUNT + (uint64_t)(claim - directory->claims.claims) : number));
 }
 
 /* Pushes must not stay behind an answer that is thrown away, or the next attempt's answer would show changes whose
@@ -120,6 +135,17 @@ static void release_pushes(struct connection *connection)
     listener_release(connection);
 }
 
+/* A node that has been cut off may still send requests to a shard that has been merged away. */
+static bool met_dropped_shard(const struct connection *connection, const struct answer *answer)
+{
+    static const char dropped[] = "ERR the group was dropped before the command was executed";
+    const struct directory *directory = node_directory(connection->front->node);
+    if (answer->kind != ANSWER_REFUSED || directory->latest_transfer == 0)
+        return false;
+    const struct directory_group *listed = directory_find_number(directory, answer->group);
+    return (listed == NULL || directory_is_shard(listed)) && span_equal(answer->bytes, span_string(dropped));
+}
+
 bool defer_hears(struct connection *connection, uint32_t sequence, const struct answer *answer)
 {
     if (block_client_of(connection)->span_wait != NULL)
@@ -132,6 +158,7 @@ bool defer_hears(struct connection *connection, uint32_t sequence, const struct 
     bool deferred = answer->kind == ANSWER_VALUE &&
                     (await_is_deferred(answer->bytes) || has_overtaken(connection, sequence));
     deferred |= answer->kind == ANSWER_INDETERMINATE && front_rule_is_off(connection->front, SHARD_UNANSWERED_REROUTED);
+    deferred |= met_dropped_shard(connection, answer);
     if (slot->awaits) {
         await_answered(&connection->front->access, &connection->patience);
         if (!deferred)
@@ -165,7 +192,7 @@ bool defer_hears(struct connection *connection, uint32_t sequence, const struct 
         refuse(connection, sequence, lost);
         return true;
     }
-    note_key_slot(slot, answer->bytes);
+    note_key_slot(node_directory(connection->front->node), slot, answer->bytes);
     uint64_t needed = await_room_needed(answer->bytes);
     if (reserve_never_fits(connection, slot, needed)) {
         forget_command(connection, slot);

@@ -10,13 +10,14 @@
  *
  * Under ONCE every attempt must find the same home, so that is the oldest group of the commands, whatever is watched.
  * If a watched key belongs to a still older group, the home takes its keys in its turn and decides in one more step.
- * With shards the home is the shard of the first key, since that has the record however the shards have been split. */
+ * With shards the home is the shard of the first key, since that has the record wherever that key has moved. */
 #include "base/array.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/shards/sharded.h"
 #include "front/resp/tx/coordinator.h"
-#include "service/kv/kv_exec.h"
+#include "service/directory/directory_keys.h"
 #include "service/directory/directory_transfers.h"
+#include "service/kv/kv_exec.h"
 
 static const char no_memory[] = "OOM no memory left to hold the request";
 
@@ -55,6 +56,14 @@ static const char *unfit(struct coordinator *coordinator, uint32_t group)
     return front->text.size > 0 ? front_error_text(front) : NULL;
 }
 
+static bool counts_as_shard(const struct directory *directory, uint32_t group)
+{
+    if (group == 0)
+        return directory->latest_transfer != 0 && directory_is_sharded(directory) &&
+               directory_may_own_slots(directory, 0);
+    return directory_shard_of(directory, group) != NULL;
+}
+
 const char *plan_involve(struct coordinator *coordinator, uint32_t group)
 {
     struct heap *heap = coordinator->front->heap;
@@ -70,6 +79,7 @@ const char *plan_involve(struct coordinator *coordinator, uint32_t group)
             return no_memory;
         party = &coordinator->parties[coordinator->party_count++];
         *party = (struct party){.group = group,
+                                .is_shard = counts_as_shard(node_directory(coordinator->front->node), group),
                                 .commands.heap = heap,
                                 .watched.heap = heap,
                                 .parcel.heap = heap,
@@ -297,14 +307,9 @@ static uint32_t descending(const struct coordinator *coordinator, uint32_t place
     return count;
 }
 
-/* `default` counts as one while it gives its slots away. */
 bool plan_is_shard(const struct coordinator *coordinator, uint32_t party)
 {
-    const struct directory *directory = node_directory(coordinator->front->node);
-    uint32_t group = coordinator->parties[party].group;
-    if (group == 0)
-        return directory->latest_transfer != 0 && directory_is_sharded(directory) && directory_may_own_slots(directory, 0);
-    return directory_shard_of(directory, group) != NULL;
+    return coordinator->parties[party].is_shard;
 }
 
 /* For once_identify: the shards and `default` count as one group. */
@@ -316,11 +321,19 @@ static bool commands_span(const struct coordinator *coordinator, const struct su
     return found->command_parties > 1 && has_prefix;
 }
 
-static uint32_t home_of_token(const struct coordinator *coordinator, const struct survey *found, uint32_t last)
+static bool is_of_shard(void *context, struct span key)
 {
-    for (uint32_t i = 0; i < found->command_parties; i++)
-        if (plan_is_shard(coordinator, i))
-            return i;
+    const struct party *party = plan_party_of(context, key);
+    return party != NULL && party->is_shard;
+}
+
+static uint32_t home_of_token(struct coordinator *coordinator, struct span commands, const struct survey *found,
+                              uint32_t last)
+{
+    struct span key;
+    for (struct command command; next_of_service(&commands, &command);)
+        if (command_find_key(&command, is_of_shard, coordinator, &key))
+            return (uint32_t)(plan_party_of(coordinator, key) - coordinator->parties);
     uint32_t home = found->command_parties > 0 ? 0 : last;
     for (uint32_t i = 1; i < found->command_parties; i++)
         if (coordinator->parties[i].group < coordinator->parties[home].group)
@@ -386,7 +399,7 @@ const char *plan_commands(struct coordinator *coordinator, struct span commands,
         return error;
     uint32_t host = found.travels ? host_party(coordinator) : last_party(coordinator);
     bool whole = coordinator->depth == 0;
-    uint32_t home = coordinator_has_token(coordinator) ? home_of_token(coordinator, &found, host) : host;
+    uint32_t home = coordinator_has_token(coordinator) ? home_of_token(coordinator, commands, &found, host) : host;
     if (home != host && found.wraps)
         return "CROSSGROUP under ONCE, a transaction with GUARD cannot watch a key of a group that is older than those "
                "of its commands; nothing was executed";
@@ -410,7 +423,9 @@ const char *plan_stage(struct coordinator *coordinator, struct span commands, st
     bool has_token = coordinator_has_token(coordinator), first = coordinator->id.node == 0;
     found.command_parties = coordinator->stages.command_parties;
     if (first)
-        coordinator->home = has_token ? home_of_token(coordinator, &found, last) : last;
+        coordinator->home = has_token
+                                ? home_of_token(coordinator, buffer_span(&coordinator->stages.commands), &found, last)
+                                : last;
     if (!deal(coordinator, commands, watched, found.travels ? &coordinator->parties[last] : NULL) ||
         (first && has_token &&
          !once_identify(coordinator, buffer_span(&coordinator->stages.commands), commands_span(coordinator, &found))))

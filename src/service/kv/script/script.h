@@ -44,6 +44,7 @@ struct script {
     bool has_key;               /* it has named one of its own shard */
     bool follows;               /* it was ended to run in the shard of its first key, */
     uint32_t followed_slot;     /* which has this slot */
+    struct key_prefix followed_beginning; /* and begins so, unless it has a hash tag */
     uint32_t writes;            /* a checksum of those commands */
     char error[48];             /* how the last error of a command begins, until it is counted */
     uint64_t grown_bytes;       /* of the data, since the last flush */

@@ -159,6 +159,7 @@ static void stop_straying(struct script *script, struct span key)
     script->follows = script->key_count == 0 && !script->has_key && !call->nested &&
                       owner_of(script, key) == call->kv->shard.group;
     script->followed_slot = slot_of_key(key);
+    script->followed_beginning = key_prefix_of(key_has_tag(key) ? (struct span){0} : key);
     script_stop(SCRIPT_STRAYED);
 }
 

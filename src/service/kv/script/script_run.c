@@ -149,7 +149,7 @@ void script_run(struct script *script)
         kv_undo_end(call->kv, within_budget);
     call->kv->change_counted &= within_budget;
     if (script->follows)
-        kv_shard_refuses_script(call, script->followed_slot);
+        kv_shard_refuses_script(call, script->followed_slot, &script->followed_beginning);
     script_tally_end(script);
     if (within_budget && script->wrote)
         script_audit_add(call->kv, script->writes);

@@ -135,7 +135,7 @@ static void withdraw_notice(struct kv *kv)
             kv->notices.size -= notice.whole.size;
 }
 
-void kv_shard_refuses_script(struct kv_call *call, uint32_t slot)
+void kv_shard_refuses_script(struct kv_call *call, uint32_t slot, const struct key_prefix *beginning)
 {
     char refusal[SHARD_REFUSAL_SIZE + sizeof " 16383"];
     struct text text = text_begin(refusal, sizeof refusal);
@@ -144,6 +144,8 @@ void kv_shard_refuses_script(struct kv_call *call, uint32_t slot)
     text_add_u64(&text, slot);
     kv_answer_cut(call, call->reply_begin);
     (void)reply_append(call->reply, span_string(refusal));
+    if (call->kv->shard.transfer.number != 0 && reply_append(call->reply, span_string(" ")))
+        (void)reply_append(call->reply, key_prefix_span(beginning));
     tx_defer_followers(call);
     withdraw_notice(call->kv);
 }

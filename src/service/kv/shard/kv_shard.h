@@ -18,18 +18,22 @@
  *   SPLIT_SHED     0: drops some of the keys of other slots
  *
  * A command without keys comes to every shard inside SHARD_READ or SHARD_UPDATE. Their answer is an array: the shard's
- * first slot, its end slot, its latest heir or 0, and the answer of that command. SHARD_KEYSPACE answers three numbers
- * for each database: its keys, those of them that expire, and their mean time to live.
+ * first slot, its end slot, its latest heir or 0, and the answer of that command. Where prefixes are kept together, a
+ * string of areas follows (kv_scope.h): the one that the answer is about, and those that it lacks of that one. With a
+ * scope, all of these name only what lies within it. SHARD_KEYSPACE answers three numbers for each database: its keys,
+ * those of them that expire, and their mean time to live.
  *
  *     kv_shard.c   the state, and refusals
  *     kv_split.c   the commands of a split
  *     kv_shed.c    dropping the keys of other slots
  *     kv_slots.c   the index of keys by slot
+ *     kv_count.c   which keys a command sees, and how many
  *     kv_whole.c   commands without keys */
 #ifndef LOCKSTEP_SERVICE_KV_SHARD_KV_SHARD_H
 #define LOCKSTEP_SERVICE_KV_SHARD_KV_SHARD_H
 
 #include "service/kv/kv_call.h"
+#include "service/kv/shard/kv_scope.h"
 #include "service/kv/shard/kv_shard_state.h"
 
 /* Fills kv.shard from the state, and the other way. */
@@ -45,8 +49,9 @@ struct span kv_shard_refusal(const struct kv *kv, struct span key, char out[SHAR
 /* If the command has a key that the shard does not own, this answers with a refusal and returns true. */
 bool kv_shard_refuses(struct kv_call *call, const struct command *command);
 
-/* Replaces the answer of a script without declared keys, which has named a key of that slot and has been undone. */
-void kv_shard_refuses_script(struct kv_call *call, uint32_t slot);
+/* Replaces the answer of a script without declared keys, which has named a key of that slot and has been undone.
+ * `beginning` is as much of the key as a prefix may claim. */
+void kv_shard_refuses_script(struct kv_call *call, uint32_t slot, const struct key_prefix *beginning);
 
 /* The command inside a SHARD_READ or a SHARD_UPDATE. False: it is neither. */
 bool kv_shard_unwrap(const struct command *command, struct command *out);
@@ -56,7 +61,10 @@ bool kv_shard_misses_heirs(const struct kv *kv, const struct command *command);
 /* For a command over a whole database. True after an answered error: its node took `default` for the owner of all keys.
  */
 bool kv_shard_refuses_database(struct kv_call *call);
-/* Without the hidden keys. */
+/* May that command, which is over a whole database, see that stored key? */
+bool kv_shard_shows(const struct kv_call *call, struct span key);
+struct database_figures kv_shard_count_shown(const struct kv_call *call, uint32_t db);
+/* For statistics. It leaves out the hidden keys, except those that only their prefix hides. */
 struct database_figures kv_shard_count_keys(const struct kv *kv, uint32_t db);
 /* Makes SPLIT_SHED begin at the first database again, because keys have changed their database. */
 void kv_shard_shed_anew(struct kv *kv);

@@ -71,39 +71,6 @@ void kv_split_shed(struct kv_call *call)
 
 /* ---- counting ---- */
 
-/* Without a complete index, as after a restart, every count would walk the keys. So the first one completes it,
- * unless a transaction or a script may have put a database aside. */
-static struct slot_figures count_own(const struct kv *kv, uint32_t db)
-{
-    bool builds = kv->shard.first_slot < kv->shard.end_slot && kv->tx.workspace == NULL && !kv->undo.running;
-    while (builds && !kv_slots_build_some((struct kv *)kv))
-        continue;
-    struct slot_figures own = kv_slots_count(kv, db, kv->shard.first_slot, kv->shard.end_slot);
-    /* Only the keys of a prefix are hidden within the shard's own slots. */
-    const struct kv_transfer *transfer = &kv->shard.transfer;
-    bool walks = transfer->prefix.size > 0 && kv->shard.prefix.size == 0;
-    for (uint32_t slot = transfer->slice_first; walks && own.keys > 0 && slot < transfer->slice_end; slot++) {
-        struct slot_cursor cursor;
-        kv_slots_seek(kv, db, slot, 0, &cursor);
-        for (const struct entry *entry; (entry = kv_slots_next(&cursor)) != NULL;) {
-            bool is_hidden = !kv_shard_has(&kv->shard, entry_key(entry), slot);
-            own.keys -= is_hidden;
-            own.expiring -= is_hidden && entry_deadline_ms(entry) != KV_NEVER;
-        }
-    }
-    return own;
-}
-
-struct database_figures kv_shard_count_keys(const struct kv *kv, uint32_t db)
-{
-    const struct database *database = kv->databases[db];
-    int64_t mean_ms = kv_deadlines_mean(&database->deadlines);
-    struct slot_figures own = kv_shard_has_hidden_keys(&kv->shard) ? count_own(kv, db)
-                                  : (struct slot_figures){database->table->count, database->deadlines.count, 0};
-    return (struct database_figures){
-        .keys = own.keys, .expiring = own.expiring, .left_ms = mean_ms > kv->now_ms ? mean_ms - kv->now_ms : 0};
-}
-
 uint64_t kv_shard_hidden_bytes(const struct kv *kv)
 {
     uint64_t bytes = 0;

@@ -82,6 +82,8 @@ void kv_transfer_decide(struct kv_call *call)
     uint64_t own = kv->shard.generation;
     transfer_pass_slice(kv, (own > words.generation ? own : words.generation) + 1);
     transfer->phase = SLICE_DECIDED;
+    if (!rule_is_off(kv->spec, TRANSFER_CACHES_KEPT))
+        kv_notice_slots(kv, transfer->slice_first, transfer->slice_end);
     transfer->time_ns = kv->now_ns;
     transfer->token = kv_token_last(kv);
     transfer->sweeps = true;

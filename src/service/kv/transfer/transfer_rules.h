@@ -17,6 +17,8 @@
 #define TRANSFER_LEFTOVERS_KEPT "transfer:leftovers-kept"
 /* Clients that wait for a key of the slice go on waiting at the giver. */
 #define TRANSFER_WAITERS_KEPT "transfer:waiters-not-handed-back"
+/* The giver does not invalidate the keys of a slice in the caches of clients. */
+#define TRANSFER_CACHES_KEPT "transfer:caches-not-invalidated"
 /* Records of ONCE stay behind. */
 #define TRANSFER_ONCE_FORGOTTEN "transfer:once-forgotten"
 /* Locks stay behind. */
@@ -31,6 +33,6 @@
 #define TRANSFER_RULES                                                                                                 \
     TRANSFER_CHANGES_LOST, TRANSFER_NOT_CLOSED, TRANSFER_PREPARED_IGNORED, TRANSFER_ATTEMPT_UNCHECKED,                 \
         TRANSFER_LEFTOVERS_KEPT, TRANSFER_WAITERS_KEPT, TRANSFER_ONCE_FORGOTTEN, TRANSFER_LOCKS_FORGOTTEN,             \
-        TRANSFER_TIME_FORGOTTEN, TRANSFER_HOLD_UNSETTLED, TRANSFER_LETTERS_LOST
+        TRANSFER_TIME_FORGOTTEN, TRANSFER_HOLD_UNSETTLED, TRANSFER_CACHES_KEPT, TRANSFER_LETTERS_LOST
 
 #endif

@@ -27,12 +27,30 @@ bool step_open(const struct command *command, struct tx_step *out)
 
 /* ---- keys that are known beforehand ---- */
 
+/* The directory lags for as long as a transfer lasts, so the error tells the front how far that has come. */
+static void refuse_stray(struct kv_call *call)
+{
+    const struct kv_transfer *transfer = &call->kv->shard.transfer;
+    char error[sizeof TX_ERROR_STRAYS + 64];
+    struct text text = text_begin(error, sizeof error);
+    text_add(&text, TX_ERROR_STRAYS);
+    if (transfer->number != 0) {
+        text_add(&text, TX_STRAYS_IN_TRANSFER);
+        text_add_u64(&text, transfer->number);
+        text_add(&text, " is at slot ");
+        text_add_u64(&text, transfer_edge(transfer));
+    }
+    kv_call_error(call, error);
+}
+
 static bool may_take(struct kv_call *call, const struct tx_step *step, struct span key)
 {
     const struct directory *directory = call->kv->directory;
     bool strays = (directory != NULL && directory_owner(directory, key) != NULL) ||
                   !kv_shard_owns(&call->kv->shard, key);
-    return !kv_call_failed(call, strays ? TX_ERROR_STRAYS : NULL) && !gate_is_taken(call->kv, key, step->head.id);
+    if (strays)
+        refuse_stray(call);
+    return !strays && !gate_is_taken(call->kv, key, step->head.id);
 }
 
 static bool may_take_keys_of(struct kv_call *call, const struct tx_step *step, struct command command)

@@ -35,6 +35,7 @@ enum {
 
 /* The errors that a step gets from a split, among other causes. The second is only the beginning of the text. */
 #define TX_ERROR_STRAYS "TRYAGAIN a key belongs to a group that has just been created; nothing was executed"
+#define TX_STRAYS_IN_TRANSFER "; it may have moved, since transfer " /* may follow, with its number and its edge */
 #define TX_ERROR_MALFORMED "ERR malformed transaction"
 #define TX_ERROR_ENDED "ABORTED the transaction has ended without a commit"
 #define TX_ERROR_KEEPS "TRYAGAIN the commands must run in the shard of their queue; nothing was executed"
