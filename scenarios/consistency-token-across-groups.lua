@@ -1,9 +1,10 @@
 -- A session token has an index for each group that its client has used (Terry and others 1994, section 5). Three more
 -- things keep a node that is cut off from answering with an older value: a transaction adds all its groups, a node
--- must know the groups by which the session was routed, and a new shard stands for its parent at the split.
+-- must know the groups by which the session was routed, and a copy of a shard must have finished the transfers
+-- that are listed for it.
 -- Disagrees with --break consistency:transaction-unnoted: GET g:x
 -- Disagrees with --break consistency:directory-unchecked: GET x
--- Disagrees with --break consistency:split-unchecked: GET x
+-- Disagrees with --break consistency:transfer-unchecked: GET x
 scenario "a session reads its writes across groups, transactions and splits"
 chapter "replication"
 covers "REP-12"

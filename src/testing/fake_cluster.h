@@ -5,6 +5,7 @@
 #include "base/error.h"
 #include "node/backup/node_backup.h"
 #include "node/node_balance.h"
+#include "node/node_transfers.h"
 #include "node/remote/remote_marks.h"
 #include "node/shard/shard_leaders.h"
 #include "testing/fake_service.h"
@@ -176,6 +177,18 @@ void node_follow_transfer(struct node *node, uint32_t number, uint32_t edge)
 void node_directory_is_outdated(struct node *node)
 {
     node->directory_outdated = true;
+}
+
+bool node_has_transfers(const struct node *node)
+{
+    (void)node;
+    return false;
+}
+
+bool node_transfer_begin(struct node *node, const struct transfer_request *request, uint64_t cookie,
+                         char why[NODE_WHY_SIZE])
+{
+    return node_shard_split(node, request->giver, request->first_slot, cookie, why);
 }
 
 bool node_shard_split(struct node *node, uint32_t parent, uint32_t first_slot, uint64_t cookie, char why[NODE_WHY_SIZE])
