@@ -700,7 +700,8 @@ void process_run(struct process *process)
     if (!process->up || process->wake_at_ns != world->now_ns)
         return;
     process->wake_at_ns = INT64_MAX;
-    if (world->now_ns < process->paused_until_ns) {
+    /* It may have been woken during its last run, before it was known how long that would take. */
+    if (world->now_ns < process->paused_until_ns || world->now_ns < process->turned_at_ns) {
         process_wake(process, process->paused_until_ns);
         return;
     }
