@@ -40,6 +40,7 @@ struct member_grant {
     bool has_surplus;
     bool saves_own_alone, surplus_saved; /* its running checkpoint has no duplicates; and its last one */
     int64_t surplus_ask_ns;              /* when the checkpoint that ends its surplus is asked for again; 0: never */
+    int64_t gave_until_ns;               /* until then it counts as giving keys away by transfers */
 };
 
 enum { SERVICE_NAMES, SERVICE_BROKER, NODE_SERVICES };

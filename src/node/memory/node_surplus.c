@@ -7,11 +7,13 @@
 #include "node/kernel/node_parts.h"
 #include "node/memory/memory_internal.h"
 #include "node/node_maxmemory.h"
+#include "node/node_shards.h"
 
 enum {
     NOTICED_PARTS = 1024,           /* of the share: a smaller surplus is not worth a checkpoint, */
     SHRUNK_PARTS = 32,              /* nor does a second copy wait for one if the data has shrunk by less */
     KEPT_FILE_BYTES_MAX = 16 << 20, /* of surplus in the older of a group's two checkpoints */
+    NEXT_TRANSFER_MS = 2000,        /* a split into many shards is one transfer after the other */
 };
 
 uint64_t member_duplicate_bytes(const struct member *member)
@@ -82,24 +84,47 @@ void member_surplus_loaded(struct member *member)
     grant_of(member)->surplus_saved = member_duplicate_bytes(member) == 0;
 }
 
+static bool gives_keys(const struct member *member)
+{
+    const struct kv_shard *shard = node_shard(member->node, member->spec->group);
+    return shard != NULL && shard->transfer.role == TRANSFER_GIVES;
+}
+
+/* A checkpoint after each slice would write the rest of the data again and again. So it waits until no more keys leave,
+ * or the node has lent a quarter of what it can. */
+static bool awaits_transfer(const struct member *member)
+{
+    const struct node *node = member->node;
+    return grant_of(member)->gave_until_ns > node->now_ns &&
+           grants_of(node)->surplus_bytes < (node_budget_max(node) - node_data_share(node)) / 4;
+}
+
 bool member_surplus_turn(struct member *member)
 {
     struct node *node = member->node;
     struct member_grant *state = grant_of(member);
     uint64_t duplicates = member_duplicate_bytes(member);
-    if (duplicates == 0 && !state->has_surplus)
+    bool gives = gives_keys(member);
+    if (duplicates == 0 && !state->has_surplus && !gives)
         return false;
+    if (gives) {
+        state->gave_until_ns = node->now_ns + NEXT_TRANSFER_MS * NS_PER_MS;
+        state->saves_own_alone = state->surplus_saved = false;
+        state->has_surplus = true;
+    }
     uint64_t bytes = surplus_of(member);
     state->has_surplus = duplicates > 0 || (bytes > node_data_share(node) / NOTICED_PARTS && !state->surplus_saved);
     state->surplus_saved &= duplicates == 0;
     bytes = state->has_surplus ? bytes : 0;
     grants_of(node)->surplus_bytes += bytes - state->surplus_bytes;
     state->surplus_bytes = bytes;
-    if (!state->has_surplus || duplicates > 0) {
+    if (!state->has_surplus || (duplicates > 0 && !gives)) {
         state->surplus_ask_ns = 0;
     } else if (state->surplus_ask_ns <= node->now_ns) {
         state->surplus_ask_ns = node->now_ns + NS_PER_S; /* it may fail, as on a full disk */
-        member_forget_base(member);                      /* it has the other group's keys */
+        if (awaits_transfer(member))
+            return true;
+        member_forget_base(member); /* it has the other group's keys */
         if (member->checkpointing.writer == NULL && !member->saving.asked)
             node_checkpoint_ask(node, member->spec->group);
     }
