@@ -139,12 +139,13 @@ static bool masks_lies(const struct protocol *protocol)
     return protocol != NULL && protocol->masks > MASKS_TIMING;
 }
 
-/* Shards run the first group's protocol, and are dealt out to the nodes in turn. */
+/* Shards run the first group's protocol, and are dealt out to the nodes in turn. One that the former cluster did not
+ * have comes without a protocol and without members. */
 static void seat_shard(struct new_cluster *cluster, struct directory_group *shard)
 {
-    bool had_spare_nodes = shard->member_count < cluster->former_count; /* then more copies may not fit */
-    uint32_t copies = had_spare_nodes || shard->member_count > SHARD_COPIES_MIN ? shard->member_count
-                                                                                : SHARD_COPIES_MIN;
+    uint32_t had = shard->member_count;
+    bool had_spare_nodes = had > 0 && had < cluster->former_count; /* then more copies may not fit */
+    uint32_t copies = had_spare_nodes || had > SHARD_COPIES_MIN ? had : SHARD_COPIES_MIN;
     uint32_t first = cluster->shards_seated++ % cluster->count;
     memset(shard->protocol, 0, sizeof shard->protocol);
     snprintf(shard->protocol, sizeof shard->protocol, "%s", cluster->refounding.protocol->name);
@@ -159,12 +160,12 @@ static void seat_shard(struct new_cluster *cluster, struct directory_group *shar
 static void seat_group(struct new_cluster *cluster, struct directory_group *group)
 {
     const struct protocol *first = cluster->refounding.protocol;
-    if (protocol_find(group->protocol) == NULL && lessons_missing() != NULL)
-        moving_fail("group %s runs %s; %s", group->name, group->protocol, lessons_missing());
     if (directory_is_shard(group)) {
         seat_shard(cluster, group);
         return;
     }
+    if (protocol_find(group->protocol) == NULL && lessons_missing() != NULL)
+        moving_fail("group %s runs %s; %s", group->name, group->protocol, lessons_missing());
     if (group_has_stream(group) && masks_lies(protocol_find(group->protocol)) && !masks_lies(first)) {
         memset(group->protocol, 0, sizeof group->protocol);
         snprintf(group->protocol, sizeof group->protocol, "%s", first->name);
