@@ -12,6 +12,7 @@ enum {
     CRAMPED_SEGMENTS = 4, /* a log with room for fewer, and for less than a quarter of the data, is nearly full */
     CRAMPED_MS = 2000,    /* for so long, since cutting the log may make room */
     BUSY_LEAD_MAX = 16,   /* so many samples replace a slot that is no longer busy */
+    LEVEL_BUSY_SLOTS = LEVEL_TOLERANCE,
 };
 
 /* The disk counts as full until it has twice the room at which it began to. Only what exceeds that is offered to new
@@ -31,7 +32,8 @@ static void look_at_disk(struct node *node, struct node_figures *own)
     own->disk_room_bytes = room > 2 * little ? room - 2 * little : 1;
 }
 
-/* This is the majority vote of Boyer and Moore. The leader counts the updates, as in append_member. */
+/* This is the majority vote of Boyer and Moore. The leader counts the updates, as in append_member. Older nodes would
+ * take the flag for a busy slot to mean that the shard is dropping keys. */
 void balance_samples(struct member *member, struct span command, bool read)
 {
     struct counted *counted = member->parts[PART_balance];
@@ -39,7 +41,7 @@ void balance_samples(struct member *member, struct span command, bool read)
     struct span key;
     if (counted == NULL || /* a remote member has no state of parts */
         !directory_is_sharded(&member->node->directory) || (!read && member->orderer != member->node->options->id) ||
-        !command_open(command, &opened))
+        member_level(member->node->members[0]) < LEVEL_BUSY_SLOTS || !command_open(command, &opened))
         return;
     const struct command_spec *spec = command_of_service(opened.op);
     if (spec == NULL)
