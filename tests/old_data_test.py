@@ -21,6 +21,7 @@ format-9.tar.xz has level 10, and was written by --make-shards: shards with chec
 ancestors, a follower of `default`, a setting of the balancer, and a backup of all that.
 format-10.tar.xz was written by --make-increments: one node with an incremental checkpoint, and a backup of it.
 format-11.tar.xz has level 11, and is opened by services_data_test.py.
+transfers-11.tar.xz has shards whose keys are moving, and is opened by transfers_data_test.py.
 A later format gets an archive of its own in the same way; those before it stay.
 
 usage: old_data_test.py [--only PROTOCOL] [--make ARCHIVE] [--make-shards ARCHIVE] [--make-increments ARCHIVE]
