@@ -139,7 +139,7 @@ def machines(operator):
 
 @story()
 def large(operator):
-    """A shard of one and a half times the limit splits once, although both halves hold all its keys at first."""
+    """A shard of one and a half times the limit splits once, although its figures lag behind."""
     operator.run("shard", "split", "--into", 1)
     written = fill(operator, 100, 100)
     for batch in range(200):  # many keys, so that dropping them takes a while
@@ -416,6 +416,7 @@ def interruptions(operator):
 
     written = fill(operator, 500, 20000)
     operator.run("shard", "pause")
+    settle(operator)
     interrupt("shard", "split", "--into", 8)
     wait("the split is finished", lambda: len(operator.shards()) == 8)
     operator.join(2)

@@ -78,8 +78,8 @@ def main():
             assert not writer.refusals, writer.refusals[0]
             assert len(operator.shards()) == SHARDS, operator.shards()
             assert count(port) == before + keys_for(85), (count(port), ask(port, "INFO", "stats"))
-            until("no checkpoint of default holds the keys", lambda: size_of_default(cluster.nodes[0]) < 1 << 20,
-                  despite=OSError)
+            until("the checkpoints of default hold at most its last slices",
+                  lambda: size_of_default(cluster.nodes[0]) < (LIMIT_MIB << 20) // 8, despite=OSError)
             cluster.check_alive("after the splits")
             for node in cluster.processes if IS_LONG else []:
                 with open(f"/proc/{node.process.pid}/status", encoding="ascii") as status:
