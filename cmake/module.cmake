@@ -41,7 +41,8 @@ function(lockstep_tests module tests)
     endif()
     # These search for ten seconds or more each, so they are left to `make test-long`.
     set(searches explore explore_rounds liveness mirror_crash object_check object_random pbft_attack rank_set shrink
-      turned wal_crash world_followers world_greed world_pbft_load world_shards world_transactions)
+      turned wal_crash world_followers world_greed world_pbft_load world_shards world_transactions
+      world_transfers)
     list(TRANSFORM searches APPEND _test)
     if(name IN_LIST searches)
       set_property(TEST ${name} APPEND PROPERTY LABELS long)

@@ -1,9 +1,10 @@
 /* Clients at all four consistency levels, under all faults. They wander from node to node with their tokens, while
- * shards split and move, or the members change and connections are handed over. Some clusters have a gateway, or a
- * follower and a read replica. What must hold is listed in lab/world/sites/key_acts.h.
+ * shards split, merge and move, or the members change and connections are handed over. Some clusters have a gateway, or
+ * a follower and a read replica. What must hold is listed in lab/world/sites/key_acts.h.
  *
  * `world_consistency_test FIRST LAST` runs those seeds. */
 #include "base/panic.h"
+#include "lab/world/sites/reshaping.h"
 #include "lab/world/sites/wanderers.h"
 #include "lab/world/world_sites_testing.h"
 #include "node/node_shards.h"
@@ -23,12 +24,13 @@ struct variation {
 static struct {
     struct variation variation;
     int64_t amnesia_ns; /* 0: none, or no more */
+    bool transfers;     /* or else shards split as they do below LEVEL_TRANSFERS */
     bool converged;
 } run;
 
 /* Of all runs. */
 static struct {
-    uint64_t shards, successions;
+    uint64_t shards, transfers, successions;
 } seen;
 
 static uint32_t draw(uint32_t count)
@@ -41,12 +43,16 @@ static uint32_t draw(uint32_t count)
 static void split_or_move(struct world *world, struct node *node)
 {
     const struct directory *directory = node_directory(node);
-    uint32_t slot = slot_of_key(span_string(wanderers_key(draw(TAGS))));
+    const char *key = wanderers_key(draw(TAGS));
+    uint32_t slot = slot_of_key(span_string(key));
     const struct directory_group *owner = directory_find_number(directory, directory_slot_owner(directory, slot));
     char why[NODE_WHY_SIZE];
-    if (owner == NULL) {
+    if (run.transfers && (owner == NULL || draw(4) > 0)) {
+        reshape(node, &(struct reshaping){.shards_max = SHARDS_MAX - 2, .node_count = world->member_count, .key = key},
+                UNHEARD_COOKIE);
+    } else if (owner == NULL) {
         (void)node_shard_split(node, 0, 0, UNHEARD_COOKIE, why);
-    } else if (directory->count < SHARDS_MAX && draw(3) > 0) {
+    } else if (!run.transfers && directory->count < SHARDS_MAX && draw(3) > 0) {
         (void)node_shard_split(node, owner->number, slot - draw(slot - owner->shard.first_slot + 1) / 2, UNHEARD_COOKIE,
                                why);
     } else if (world->member_count > COPIES) {
@@ -90,7 +96,7 @@ static void disturb(struct world *world, struct process *process)
 {
     if (run.variation.kind == REPLICA && draw(10) == 0)
         make_replica(world, process->node);
-    if (run.variation.kind == SHARDS && draw(40) == 0)
+    if (run.variation.kind == SHARDS && draw(run.transfers ? 10 : 40) == 0)
         split_or_move(world, process->node);
     if (draw(run.variation.lags ? 30 : 150) == 0)
         make_lag(world, process);
@@ -121,8 +127,10 @@ static void attend(struct world *world)
         see_the_end(world);
     else if (process->up)
         disturb(world, process);
-    if (run.converged && process->up)
+    if (run.converged && process->up) {
         seen.shards += node_directory(process->node)->count;
+        seen.transfers += node_directory(process->node)->latest_transfer != 0;
+    }
 }
 
 /* ---- runs ---- */
@@ -137,6 +145,7 @@ static void begin_run(struct variation variation, uint64_t seed)
 {
     memset(&run, 0, sizeof run);
     run.variation = variation;
+    run.transfers = seed % 7 != 1 && seed % 7 != 4;
     wanderers_begin((struct wanderers_plot){.line_count = SITE_LINES, .think_ms = variation.lags ? 60 : 300});
     if (variation.kind == SHARDS && !variation.lags && seed % 5 == 0)
         run.amnesia_ns = (int64_t)(1 + seed / 5 % 4) * NS_PER_S;
@@ -199,9 +208,9 @@ static void each_level_keeps_its_promise(void **state)
                   (unsigned long long)order_searches.count, (unsigned long long)order_searches.undecided);
     assert_int_equal(violations, 0);
     assert_true(2 * order_searches.undecided < order_searches.count);
-    assert_true(has_seeds ||
-                (wanderers_seen.local[CONSISTENCY_SESSION] > 0 && wanderers_seen.local[CONSISTENCY_BOUNDED] > 0 &&
-                 lines_taken > 0 && seen.shards > 0 && seen.successions > 0 && wanderers_seen.at_replicas > 0));
+    assert_true(has_seeds || (wanderers_seen.local[CONSISTENCY_SESSION] > 0 &&
+                              wanderers_seen.local[CONSISTENCY_BOUNDED] > 0 && lines_taken > 0 && seen.shards > 0 &&
+                              seen.transfers > 0 && seen.successions > 0 && wanderers_seen.at_replicas > 0));
 }
 
 /* The checkers tell the levels apart: the reads of each break the promise of the one before it. */

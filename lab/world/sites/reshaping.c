@@ -16,14 +16,17 @@ static uint32_t listed_owner(const struct directory *directory, uint32_t slot)
     return 0;
 }
 
-/* The slots that move include one that clients use. */
+/* Unless it only merges, the slots that move include one that clients use. */
 static void draw_ordinary(const struct directory *directory, const struct reshaping *reshaping,
                           struct transfer_request *out)
 {
-    uint32_t slot = slot_of_key(key_name(draw(GROUPS)));
+    uint32_t slot = reshaping->merges
+                        ? draw(SLOT_COUNT)
+                        : slot_of_key(reshaping->key != NULL ? span_string(reshaping->key) : key_name(draw(GROUPS)));
+    bool is_full = reshaping->merges || directory->shard_count >= reshaping->shards_max;
     out->giver = listed_owner(directory, slot);
     const struct directory_shard *giver = directory_shard_of(directory, out->giver);
-    bool downward = draw(2) == 0, takes_all = draw(3) == 0;
+    bool downward = draw(2) == 0, takes_all = reshaping->merges || draw(3) == 0;
     out->first_slot = giver->first_slot;
     out->end_slot = giver->end_slot;
     if (!takes_all && downward)
@@ -31,9 +34,9 @@ static void draw_ordinary(const struct directory *directory, const struct reshap
     else if (!takes_all)
         out->end_slot = slot + 1 + draw(giver->end_slot - slot) / 2;
     uint32_t beside = downward ? giver->end_slot : giver->first_slot - 1;
-    if (beside < SLOT_COUNT && (directory->shard_count >= reshaping->shards_max || draw(2) == 0))
+    if (beside < SLOT_COUNT && (is_full || draw(2) == 0))
         out->receiver = listed_owner(directory, beside);
-    if (out->receiver == 0 && directory->shard_count >= reshaping->shards_max && out->giver != 0)
+    if (out->receiver == 0 && is_full && out->giver != 0)
         out->end_slot = out->first_slot;
 }
 
@@ -68,7 +71,8 @@ void reshape(struct node *node, const struct reshaping *reshaping, uint64_t cook
         (void)node_transfer_stop(node, directory->transfers[0].number, cookie);
         return;
     }
-    if (reshaping->prefix == NULL || !draw_for_prefix(directory, span_string(reshaping->prefix), &request))
+    const char *prefix = reshaping->prefixes[draw(2)];
+    if (prefix == NULL || !draw_for_prefix(directory, span_string(prefix), &request))
         draw_ordinary(directory, reshaping, &request);
     for (uint32_t id = 1; id <= reshaping->node_count; id++)
         if (draw(reshaping->node_count - id + 1) < COPIES - request.member_count)

@@ -7,11 +7,13 @@
 struct reshaping {
     uint32_t shards_max;
     uint32_t node_count; /* a new shard gets three of the nodes from 1 up to this; 0: the giver's members */
-    const char *prefix;  /* that is sometimes gathered and scattered; NULL: none */
+    const char *prefixes[2]; /* that are sometimes gathered and scattered; NULL: none */
+    const char *key;         /* that clients use; NULL: one of those of programs.h */
+    bool merges;             /* it asks only for merges, of any shards */
 };
 
 /* Asks that node for one transfer, which may be refused: a split, a merge, a shift of the edge between two neighbours,
- * or a step for the prefix. Its slices are small, so that it has several. Now and then it stops a transfer instead. */
+ * or a step for a prefix. Its slices are small, so that it has several. Now and then it stops a transfer instead. */
 void reshape(struct node *node, const struct reshaping *reshaping, uint64_t cookie);
 
 #endif
