@@ -107,7 +107,8 @@ void paxos_on_prepare(struct paxos *self, const struct event *event, struct effe
 {
     const struct paxos_prepare *prepare = event->message.body;
     struct paxos_ballot ballot = paxos_ballot_of(prepare->round, event->message.from.node);
-    bool able = !consensus_abstains(&self->common) && prepare->from >= paxos_first_sendable(self) &&
+    bool can_report = !consensus_abstains(&self->common) && prepare->from >= paxos_first_sendable(self);
+    bool able = (can_report || consensus_trusts_other(&self->common)) &&
                 !lease_forbids_vote(&self->common.lease, event->now_ns);
     if (prepare->pre) {
         on_pre(self, event, able, out);

@@ -145,6 +145,11 @@ static bool log_current(const struct raft *self, const struct raft_vote *request
     return request->last_index >= raft_log_last_index(&self->log);
 }
 
+static bool deserves_vote(const struct raft *self, const struct raft_vote *request)
+{
+    return consensus_trusts_other(&self->common) || (!consensus_abstains(&self->common) && log_current(self, request));
+}
+
 static struct effect_send *answer(struct raft *self, const struct event *event, bool granted, struct effects *out)
 {
     const struct raft_vote *request = event->message.body;
@@ -187,8 +192,7 @@ void raft_on_vote(struct raft *self, const struct event *event, struct effects *
         return;
     }
     if (request->pre) {
-        bool granted = !consensus_abstains(&self->common) && !heard && request->term > self->term &&
-                       log_current(self, request);
+        bool granted = !heard && request->term > self->term && deserves_vote(self, request);
         answer(self, event, granted, out);
         if (granted)
             yield_to_rival(self, event, out);
@@ -199,8 +203,8 @@ void raft_on_vote(struct raft *self, const struct event *event, struct effects *
             return;
         raft_become_follower(self, event, request->term, 0, out);
     }
-    bool granted = !consensus_abstains(&self->common) && request->term == self->term &&
-                   (self->voted_for == 0 || self->voted_for == candidate) && log_current(self, request);
+    bool granted = request->term == self->term && (self->voted_for == 0 || self->voted_for == candidate) &&
+                   deserves_vote(self, request);
     if (!granted) {
         answer(self, event, false, out);
         return;

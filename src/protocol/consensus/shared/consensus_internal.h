@@ -176,6 +176,12 @@ static inline bool consensus_abstains(const struct consensus *self)
     return self->recovering || refill_abstains(&self->refill);
 }
 
+/* It has forgotten, and votes for the only other member without comparing their logs (refill.h). */
+static inline bool consensus_trusts_other(const struct consensus *self)
+{
+    return self->recovering && refill_trusts_other(&self->refill);
+}
+
 /* For the field `voter` of its answers to a leader. */
 static inline uint8_t consensus_word(const struct consensus *self)
 {

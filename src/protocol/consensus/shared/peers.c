@@ -128,11 +128,12 @@ void peers_unlead(struct peers *peers, struct effects *out)
         suspect(&peers->list[i], 0, out);
 }
 
+/* In a group of two, nobody else could take over while the other member is being filled (refill.h). */
 static bool quorum_heard(struct peers *peers)
 {
     uint32_t heard = 1;
     for (uint32_t i = 0; i < peers->count; i++) {
-        heard += i != peers->self_place && peers->list[i].heard && peers->list[i].voter;
+        heard += i != peers->self_place && peers->list[i].heard && (peers->list[i].voter || peers->count == 2);
         peers->list[i].heard = false;
     }
     return heard >= peers->majority;

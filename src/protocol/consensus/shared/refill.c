@@ -38,6 +38,11 @@ bool refill_abstains(const struct refill *refill)
     return refill->doubts && !has_enough_answers(refill);
 }
 
+bool refill_trusts_other(const struct refill *refill)
+{
+    return refill->peers->count == 2 && refill->lives && has_enough_answers(refill);
+}
+
 bool refill_elects(const struct refill *refill, uint32_t votes)
 {
     const struct peers *peers = refill->peers;

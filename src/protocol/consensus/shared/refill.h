@@ -21,7 +21,10 @@
  * say that they are *unsure*, and such an answer is never part of the majority in step 1: not at an asker that needs
  * only a majority, nor at one whose level rises afterwards, as it does while it is filled in a cluster born at level 1.
  *
- * A group of one that forgot stays silent.
+ * A group of one that forgot stays silent. In a group of two, the other member could never be elected, and so never
+ * fill the one that forgot. But every quorum includes that other member, so it has all that was committed, and knows
+ * every ballot that was led. Once it has answered, it therefore gets the vote, whatever its log is. It then leads
+ * without committing anything until the one that forgot counts again. If both forgot, neither campaigns.
  *
  * A member *doubts* when its machine stopped and its last write cannot be read: that was torn, and nobody was told of
  * it, or it was damaged later (Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018). It
@@ -78,6 +81,8 @@ static inline bool refill_step(struct refill *refill, const struct event *event)
 bool refill_doubt(struct refill *refill, const struct event *event, struct effects *out);
 /* It doubts, and does not know yet what it may have promised. */
 bool refill_abstains(const struct refill *refill);
+/* May a member that forgot vote all the same, because the group has only one other member? */
+bool refill_trusts_other(const struct refill *refill);
 /* Are so many votes enough, the own one among them? Those of peers that are `in_doubt` count only if all vote. */
 bool refill_elects(const struct refill *refill, uint32_t votes);
 

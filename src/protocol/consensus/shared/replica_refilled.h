@@ -144,6 +144,42 @@ static void what_was_taken_for_lost_is_found_again(void **state)
     }
 }
 
+static void a_group_of_two_fills_either_member_and_loses_nothing(void **state)
+{
+    (void)state;
+    replica_create_of(&driver, subject, 2, 1, 0);
+    replicas.tuning.log_entries_max = 32;
+    replica_begin_with(&driver, 0);
+    for (uint32_t round = 0; round < 4; round++) {
+        uint32_t leader = (uint32_t)replica_leader(&driver), lost = round % 2 == 0 ? leader : 1 - leader;
+        updates(leader, 21);
+        replica_wipe(&driver, lost);
+        driver_run(&driver, 1000);
+        assert_int_equal(replica_leader(&driver), -1);
+        replica_start(&driver, lost, START_AMNESIAC);
+        driver_run(&driver, 1500);
+        assert_true(counts(lost) && replica_leader(&driver) >= 0);
+        assert_int_equal(replica_digest(&driver.members[0]), replica_digest(&driver.members[1]));
+    }
+    driver_close(&driver);
+}
+
+static void a_group_of_two_that_both_forgot_stays_silent(void **state)
+{
+    (void)state;
+    replica_create_of(&driver, subject, 2, 1, 0);
+    replica_begin_with(&driver, 0);
+    updates(0, 3);
+    for (uint32_t place = 0; place < 2; place++)
+        replica_wipe(&driver, place);
+    for (uint32_t place = 0; place < 2; place++)
+        replica_start(&driver, place, START_AMNESIAC);
+    driver_run(&driver, 3000);
+    assert_int_equal(replica_leader(&driver), -1);
+    assert_false(counts(0) || counts(1));
+    driver_close(&driver);
+}
+
 static inline int refilled_main(const struct replica_subject *the_subject, uint32_t ablation)
 {
     subject = the_subject;
@@ -153,6 +189,8 @@ static inline int refilled_main(const struct replica_subject *the_subject, uint3
         cmocka_unit_test(by_its_name_it_would_be),
         cmocka_unit_test(untold_it_is_found_out),
         cmocka_unit_test(what_was_taken_for_lost_is_found_again),
+        cmocka_unit_test(a_group_of_two_fills_either_member_and_loses_nothing),
+        cmocka_unit_test(a_group_of_two_that_both_forgot_stays_silent),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
