@@ -24,6 +24,7 @@
     PART(prefix)     /* makes shards forget the prefixes that no group has */ \
     PART(scrub)      /* reads the files back, and compares the members' states */ \
     PART(transfer)   /* moves slots from one shard to another */ \
+    PART(repair)     /* revives a shard that has lost its majority */ \
     /* end of the list */
 /* clang-format on */
 

@@ -5,6 +5,7 @@
 #include "base/error.h"
 #include "node/backup/node_backup.h"
 #include "node/node_balance.h"
+#include "node/node_repair.h"
 #include "node/node_transfers.h"
 #include "node/remote/remote_marks.h"
 #include "node/shard/shard_leaders.h"
@@ -381,6 +382,46 @@ bool node_marker_ask(struct node *node, uint64_t round, uint32_t hold_ms)
 {
     (void)node, (void)round, (void)hold_ms;
     return false;
+}
+
+/* ---- and repairs no shard ---- */
+
+bool node_repair_record(const struct node *node, uint32_t group, struct repair_record *out)
+{
+    (void)node, (void)group;
+    *out = (struct repair_record){0};
+    return false;
+}
+
+bool node_repair_is_unfinished(const struct node *node, uint32_t group)
+{
+    (void)node, (void)group;
+    return false;
+}
+
+const char *node_repair_propose(struct node *node, const struct repair_wish *wish, struct buffer *goals)
+{
+    (void)node, (void)wish, (void)goals;
+    return "ERR there is no such shard";
+}
+
+bool node_repair_copy(const struct node *node, uint32_t group, struct repair_copy *out)
+{
+    (void)node, (void)group;
+    *out = (struct repair_copy){0};
+    return false;
+}
+
+int node_repair_tail(struct node *node, uint32_t group, uint64_t index, uint64_t skipped, size_t bytes,
+                     struct buffer *out)
+{
+    return node_backup_deliveries(node, group, index, skipped, bytes, out);
+}
+
+const char *node_repair_put(struct node *node, const struct repair_piece *piece)
+{
+    (void)node, (void)piece;
+    return "ERR there is no such shard";
 }
 
 #endif

@@ -41,7 +41,8 @@ static bool may_read_by(struct span selectors, uint16_t op)
 /* With these commands a client reads all data, or gives itself the right to. */
 static bool may_reach_keys(struct span selectors)
 {
-    static const uint16_t ops[] = {OP_BACKUP_STATE, OP_BACKUP_LOG, OP_ACL_SETUSER, OP_CONFIG_SET, OP_MEMBER_ADMIT};
+    static const uint16_t ops[] = {OP_BACKUP_STATE, OP_BACKUP_LOG, OP_REPAIR_TAIL, OP_REPAIR_BEGIN,
+                                   OP_ACL_SETUSER,  OP_CONFIG_SET, OP_MEMBER_ADMIT};
     for (size_t i = 0; i < sizeof ops / sizeof *ops; i++)
         if (user_judge(selectors, &(struct user_request){.spec = command_by_op(ops[i])}).kind != DENIED_COMMAND)
             return true;

@@ -272,6 +272,20 @@ uint64_t revival_items(const struct revival *revival)
     return revival->member->service->item_count(revival->member->service_self);
 }
 
+struct member *revival_member(const struct revival *revival)
+{
+    return revival->member;
+}
+
+bool revival_take_clues(struct revival *revival, struct buffer *out)
+{
+    struct buffer *clues = &revival->history.clues;
+    bool whole = tx_history_end(member_keyspace(revival->member)) &&
+                 (clues->size == 0 || buffer_append(out, clues->data, clues->size));
+    buffer_free(clues);
+    return whole;
+}
+
 bool revival_read(struct revival *revival, struct span command, struct buffer *reply)
 {
     return member_read(revival->member, command, revival->member->state_time_ns, NOBODY, reply);

@@ -70,6 +70,10 @@ struct revival_status revival_status(const struct revival *revival);
 /* Of a shard, or of the first group. */
 struct shard_claim revival_claim(const struct revival *revival, bool is_spare);
 uint64_t revival_items(const struct revival *revival);
+/* For repair/, which changes the state in other ways than a new cluster does. */
+struct member *revival_member(const struct revival *revival);
+/* Ends the history that it has kept, and appends the clues. False: no memory. */
+bool revival_take_clues(struct revival *revival, struct buffer *out);
 /* As node_read_local. */
 bool revival_read(struct revival *revival, struct span command, struct buffer *reply);
 /* Without the replicas. */

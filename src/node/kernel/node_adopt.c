@@ -333,6 +333,18 @@ void member_adopt_from(struct member *member, const struct member *holder)
     begin_fetch(member);
 }
 
+void member_adopt_written(struct member *member, struct checkpoint_writer *writer)
+{
+    const struct checkpoint_head *head = checkpoint_written(writer);
+    prepare(member,
+            &(struct effect_adopt){
+                .holders = &member->spec->self, .holder_count = 1, .index = head->index, .keep_from = head->keep_from});
+    member->adopting.writer = writer;
+    member->adopting.phase = ADOPT_SEAL;
+    member->adopting.sealed = 1;
+    node_wake_parts(member->node);
+}
+
 static void next_holder(struct member *member)
 {
     if (leaves_later(member, false)) return;

@@ -301,6 +301,8 @@ void member_forget_base(struct member *member);
 void member_adopt_begin(struct member *member, const struct effect_adopt *effect);
 /* The same with the last checkpoint of another group's member at this node. */
 void member_adopt_from(struct member *member, const struct member *holder);
+/* The same with a checkpoint that is durable on this node's disk already. The member takes the writer over. */
+void member_adopt_written(struct member *member, struct checkpoint_writer *writer);
 void member_adopt_drive(struct member *member);
 /* Closes an older checkpoint that nobody has fetched for a while. A member that rests need not be woken for it. */
 void member_close_unserved(struct member *member);

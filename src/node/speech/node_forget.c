@@ -1,4 +1,4 @@
-/* What the state of a restored or recovered group must forget of its former cluster (speech.h). */
+/* What the state of a restored, recovered or repaired group must forget (speech.h). */
 #include "node/speech/speech_internal.h"
 
 static const char ANSWER_LOST[] = "-INDETERMINATE the cluster was made anew before the call was answered\r\n";
@@ -84,4 +84,15 @@ void member_speech_forget_nodes(struct member *member)
 void member_speech_give_up_calls(struct member *member)
 {
     as_command(member, give_up_calls);
+}
+
+void member_speech_skip_calls(struct member *member, uint32_t callee, uint64_t number)
+{
+    struct ledger *ledger = &speech_of(member)->ledger;
+    struct row *counts = ledger_open(ledger, ROW_CALLEE, callee, 0);
+    counts->value = number;
+    speech_of(member)->delivery = &(struct delivery){.index = member->state_index, .time_ns = member->state_time_ns};
+    give_up_calls_to(member, callee, number);
+    speech_of(member)->delivery = NULL;
+    ledger_open(ledger, ROW_CALLEE, callee, 0)->index = number;
 }

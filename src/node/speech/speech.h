@@ -69,6 +69,8 @@ void member_warn_for_guest(struct member *member);
 void member_speech_forget_nodes(struct member *member);
 /* The service hears that its open calls will get no answer. */
 void member_speech_give_up_calls(struct member *member);
+/* The same for its calls to one group, but the next call gets a number above that one. */
+void member_speech_skip_calls(struct member *member, uint32_t callee, uint64_t number);
 /* Forgets the last call of each group for which `keeps` returns false. */
 void member_speech_forget_callers(struct member *member, bool (*keeps)(const void *context, uint32_t caller),
                                   const void *context);

@@ -308,11 +308,23 @@ bool member_takes_instance(struct member *member, const struct header *header, c
     return false;
 }
 
+void member_take_checkpoint(struct member *member, struct checkpoint_writer *writer)
+{
+    member_wake(member);
+    member_renew_core(member, false);
+    member_adopt_written(member, writer);
+}
+
+void member_found_roster(struct member *member, const struct roster *roster)
+{
+    succession_of(member)->plan = (struct plan){.roster = *roster};
+    member_set_followers(member, &(struct followers){0});
+}
+
 void member_found_instance(struct member *member, const struct roster *roster)
 {
     struct plan *plan = &succession_of(member)->plan;
-    *plan = (struct plan){.roster = *roster};
-    member_set_followers(member, &(struct followers){0});
+    member_found_roster(member, roster);
     plan->roster.instance = 1;
     plan->roster.version = plan->roster.index = member->state_index;
     plan->roster.time_ns = member->state_time_ns;

@@ -188,6 +188,16 @@ bool node_roster(const struct node *node, uint32_t group, struct roster *out)
     return true;
 }
 
+void node_take_seat(struct node *node, uint32_t group, uint64_t version)
+{
+    struct roster roster;
+    if (!node_roster(node, group, &roster) || roster_place(&roster, node->options->id) >= 0 ||
+        roster_seat(&roster, node->options->id) == NULL)
+        return;
+    roster.version = version;
+    node_know(node, group, &roster);
+}
+
 uint64_t node_roster_version(const struct node *node, uint32_t group)
 {
     const struct roster *roster = node_known_roster(node, group);

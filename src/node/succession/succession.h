@@ -53,7 +53,16 @@ bool node_reaches(const struct node *node, uint32_t id);
 bool node_is_neighbour(const struct node *node, const struct peer *peer);
 /* Makes the present state the beginning of a first instance with those members. */
 void member_found_instance(struct member *member, const struct roster *roster);
-/* After that, in the first group: the nodes with these ids are its followers, and have no addresses yet. */
+/* Makes it the beginning of the instance that has this roster, whose index the state must have. */
+void member_found_roster(struct member *member, const struct roster *roster);
+/* Gives up the member's core, if it has one, and loads that checkpoint, which is durable. The member takes the writer
+ * over. */
+void member_take_checkpoint(struct member *member, struct checkpoint_writer *writer);
+/* Unless this node has a seat in the group, it takes that of a learner, in a roster of that version which nobody has
+ * ordered. For a group that can order nothing any more. */
+void node_take_seat(struct node *node, uint32_t group, uint64_t version);
+/* After member_found_instance, in the first group: the nodes with these ids are its followers, and have no addresses
+ * yet. */
 void member_found_followers(struct member *member, uint32_t first, uint32_t last);
 /* For a new member of a group in which this node may have been before: it uses no position or number again. */
 void member_go_on_from_known(struct member *member);

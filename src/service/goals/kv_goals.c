@@ -34,6 +34,19 @@ uint64_t kv_goals_version(const struct kv *kv)
     return kv_store_version(kv, KV_OWN, span_string(row));
 }
 
+static struct item_key goal_key(uint8_t kind, uint32_t number)
+{
+    struct item_key key = {0};
+    item_key_add(&key, kind, 1);
+    item_key_add(&key, number, 4);
+    return key;
+}
+
+bool kv_goal_find(const struct kv *kv, uint8_t kind, uint32_t number, struct span *value)
+{
+    return kv_has_own_rows(kv) && kv_row_get(kv, row, goal_key(kind, number), value);
+}
+
 bool kv_goal_at(struct kv *kv, uint64_t place, struct goal_entry *out)
 {
     const struct items items = kv_has_own_rows(kv) ? kv_row_items(kv, row) : (struct items){0};
@@ -49,9 +62,7 @@ void kv_goals_set(struct kv_call *call)
 {
     struct span list = kv_call_next(call);
     for (const uint8_t *head; (head = span_take(&list, HEAD_SIZE)) != NULL && span_take(&list, head[5]) != NULL;) {
-        struct item_key key = {0};
-        item_key_add(&key, head[0], 1);
-        item_key_add(&key, load_u32(head + 1), 4);
+        struct item_key key = goal_key(head[0], load_u32(head + 1));
         if (head[0] == GOAL_CONDITION) {
             if (head[5] != 8 || load_u64(head + HEAD_SIZE) != kv_goals_version(call->kv))
                 break;

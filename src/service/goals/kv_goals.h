@@ -30,6 +30,8 @@ bool goal_append_condition(struct buffer *list, uint64_t version);
 /* Takes the first goal or condition off a list. False at its end. */
 bool goal_take(struct span *list, struct goal_entry *out);
 uint64_t kv_goals_version(const struct kv *kv);
+/* The value of one goal, valid until the service's next step. False: there is none. */
+bool kv_goal_find(const struct kv *kv, uint8_t kind, uint32_t number, struct span *value);
 /* The place-th goal in the order of kinds and numbers, valid until the service's next step. False behind the last. */
 bool kv_goal_at(struct kv *kv, uint64_t place, struct goal_entry *out);
 

@@ -7,6 +7,7 @@
 #include "base/time.h"
 #include "tools/cli.h"
 #include "tools/reach_options.h"
+#include "tools/shards/repair.h"
 #include "tools/shards/shard_client.h"
 #include "service/directory/directory.h"
 
@@ -16,6 +17,7 @@ struct wish {
     struct shard_client client;
     uint32_t into; /* 0: not given */
     bool dry_run, json;
+    struct repair_options repair;
 };
 
 static const char *text_of(const json_t *object, const char *name)
@@ -188,6 +190,10 @@ static bool carry_out(struct wish *wish, const char *verb, char **arguments, int
     if ((wish->into != 0 && !splits && !(merges && count == 0)) || (wish->dry_run && !rebalances))
         subcommand_refuse(&cli_shard,
                           "--into goes with `split` and with a `merge` of all shards, and --dry-run with `rebalance`");
+    if (strcmp(verb, "repair") == 0 && count > 0)
+        return shard_repair(&wish->client, &wish->repair, arguments, count);
+    if (repair_options_are_given(&wish->repair))
+        subcommand_refuse(&cli_shard, "--accept-loss, --empty and the secret of a backup go with `repair NAME`");
     wish->client.tells_if_stale = !wish->json && (strcmp(verb, "list") == 0 || strcmp(verb, "status") == 0);
     if (strcmp(verb, "list") == 0 && count == 0)
         return show(wish, "SHARD.LIST", NULL, print_list);
@@ -212,7 +218,8 @@ static bool carry_out(struct wish *wish, const char *verb, char **arguments, int
     if (command == NULL)
         subcommand_refuse(
             &cli_shard,
-            "it takes `list`, `status`, `split --into N`, `split NAME`, `merge --into N`, `merge NAME NAME`, `together PREFIX`, `apart PREFIX`, `cancel`, `move NAME [FROM] TO`, "
+            "it takes `list`, `status`, `split --into N`, `split NAME`, `merge --into N`, `merge NAME NAME`, "
+            "`together PREFIX`, `apart PREFIX`, `cancel`, `move NAME [FROM] TO`, `repair NAME`, "
             "`rebalance`, `pause`, `resume` or `set NAME NUMBER`");
     return shard_tell(&wish->client, (const char *const[]){command, first, second, NULL}) &&
            show(wish, "SHARD.STATUS", NULL, print_status);
@@ -236,6 +243,7 @@ static const struct option options[] = {
     {"timeout", 0, OPTION_SECONDS, "TIME", AT(client.timeout_ns), NS_PER_MS, 86400 * NS_PER_S,
      .help = "how long to wait for a change; the cluster goes on with it after that"},
     {"output", 'o', OPTION_WORD, "table|json", AT(json), .help = "the format of what is printed at the end"},
+    REPAIR_OPTIONS(struct wish),
     REACH_OPTIONS,
     {0}};
 
@@ -243,7 +251,7 @@ const struct subcommand cli_shard = {
     "shard",
     "list, split, merge, move and balance the shards of a cluster",
     shard,
-    "list|status|split|merge|together|apart|cancel|move|rebalance|pause|resume|set [ARGUMENT]...",
+    "list|status|split|merge|together|apart|cancel|move|repair|rebalance|pause|resume|set [ARGUMENT]...",
     .options = options,
     .about = "Spreads the keys of a running cluster over shards, and the shards over its nodes.\n"
              "\n"
@@ -257,6 +265,7 @@ const struct subcommand cli_shard = {
              "  apart PREFIX            spreads them over the shards again\n"
              "  cancel                  gives up the pending splits, merges and prefixes\n"
              "  move NAME [FROM] TO     moves one copy of a shard to the node TO\n"
+             "  repair NAME [BACKUP]    revives a shard that has lost its majority for good\n"
              "  rebalance [--dry-run]   evens out copies and leaders, also while paused\n"
              "  pause, resume           stops and starts automatic moves, splits and merges\n"
              "  set NAME NUMBER         sets copies, moves, split-bytes, split-ops, dead-after-ms,\n"

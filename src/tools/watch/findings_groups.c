@@ -22,6 +22,17 @@ bool group_is_shard(const json_t *nodes, const json_t *group)
     return false;
 }
 
+/* Its members hear each other no more, even if they are all up. */
+static bool is_being_repaired(const json_t *nodes, const json_t *group)
+{
+    FOR_EACH (node, nodes) {
+        const json_t *shard = figure_find(figure_at(node, "shards"), "group", figure_id(group, "group"));
+        if (strcmp(figure_text(shard, "state"), "repairing") == 0 && !node_is_cut_off(nodes, node))
+            return true;
+    }
+    return false;
+}
+
 /* The nodes are examined one after another, so some may have answered before a split ended. */
 static bool answered_before_split(const json_t *nodes, const json_t *node, const json_t *group)
 {
@@ -47,6 +58,10 @@ static const char *absence(const json_t *nodes, const json_t *group, uint32_t id
 /* Writes why the group has no quorum; false if it has one. */
 static bool lacks_quorum(const json_t *nodes, const json_t *group, struct phrase *why)
 {
+    if (is_being_repaired(nodes, group)) {
+        phrase_add(why, "a repair has begun and has not finished");
+        return true;
+    }
     json_t *present = json_array();
     bool all_examined = true;
     FOR_EACH (id, figure_at(group, "member_ids")) {
@@ -121,16 +136,44 @@ static void remedy_drop(struct advice advice, const json_t *groups, const char *
     json_decref(doomed);
 }
 
+/* Returns whether all of the groups are shards. */
+static bool remedy_repair(struct advice advice, const json_t *groups, const char *when)
+{
+    const json_t *nodes = advice.exam->nodes;
+    json_t *doomed = json_array();
+    bool all = true;
+    FOR_EACH (group, groups) {
+        all &= group_is_shard(nodes, group);
+        if (group_is_shard(nodes, group) && (may_be_beyond_repair(nodes, group) || is_being_repaired(nodes, group)))
+            json_array_append(doomed, group);
+    }
+    if (json_array_size(doomed) > 0)
+        remedy_begin(advice, "%s, see what a repair of %s would lose. The command then says how to accept that", when,
+                     tally_groups(doomed).text);
+    for (size_t i = 0; i < json_array_size(doomed) && i < DROPS_MAX; i++) {
+        const char *name = figure_text(json_array_get(doomed, i), "name");
+        step_lockstep(advice, phrase_of("shard repair %s", shell_word(name).text).text);
+    }
+    json_decref(doomed);
+    return all;
+}
+
 static void advise_on_loss(struct advice advice, const json_t *groups)
 {
     const json_t *nodes = advice.exam->nodes, *group = json_array_get(groups, 0);
     const json_t *first = figure_find(advice.exam->groups, "group", 0);
     json_t *lost = possibly_lost(nodes, group);
     struct phrase when = phrase_of("If the data of %s is lost for good", tally_nodes(lost).text);
-    remedy_start_down(advice, lost);
-    if (may_be_beyond_repair(nodes, group) && json_array_size(lost) < json_array_size(figure_at(group, "member_ids")))
+    bool has_default = first != NULL && group_has_quorum(nodes, first);
+    if (is_being_repaired(nodes, group))
+        when = phrase_of("If `lockstep shard repair` is not running any more");
+    else
+        remedy_start_down(advice, lost);
+    bool are_repaired = has_default && remedy_repair(advice, groups, when.text);
+    if (!are_repaired && may_be_beyond_repair(nodes, group) &&
+        json_array_size(lost) < json_array_size(figure_at(group, "member_ids")))
         remedy_recover(advice, lost, when.text);
-    if (first != NULL && group_has_quorum(nodes, first))
+    if (has_default)
         remedy_drop(advice, groups, when.text);
     json_decref(lost);
 }
@@ -182,11 +225,13 @@ static void look_at_quorums(const struct exam *exam)
     }
     TALLY_EACH (why, groups, tally) {
         uint32_t id = figure_id(first_member(exam->nodes, json_array_get(groups, 0)), "node");
+        bool can_repair = of_default.text[0] == '\0' && group_is_shard(exam->nodes, json_array_get(groups, 0));
         json_t *finding = finding_add(exam, FINDING_NO_QUORUM, id,
                                       "there is no quorum, and so no writes, in %s: %s\n"
                                       "Bring back or reconnect a quorum of the members; then nothing is lost. Use "
-                                      "`lockstep recover` only if their data is gone for good.%s",
-                                      tally_groups(groups).text, why, standby_hint(exam));
+                                      "`lockstep %s` only if their data is gone for good.%s",
+                                      tally_groups(groups).text, why, can_repair ? "shard repair" : "recover",
+                                      standby_hint(exam));
         advise_on_loss((struct advice){exam, finding}, groups);
     }
     json_decref(tally);

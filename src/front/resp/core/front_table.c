@@ -10,6 +10,7 @@
 #include "front/resp/members/membership.h"
 #include "front/resp/names/name_commands.h"
 #include "front/resp/sentinel/sentinel.h"
+#include "front/resp/repair/front_repair.h"
 #include "front/resp/shards/shards.h"
 #include "front/resp/topics/topics.h"
 #include "front/resp/tx/tx.h"
@@ -227,6 +228,11 @@ front_control *front_control_of(uint16_t op)
     case OP_SHARD_APART:
     case OP_SHARD_CANCEL:
         return front_shard;
+    case OP_REPAIR_LOOK:
+    case OP_REPAIR_TAIL:
+    case OP_REPAIR_BEGIN:
+    case OP_REPAIR_PUT:
+        return front_repair;
     case OP_NAME_PUT:
     case OP_NAME_RENEW:
     case OP_NAME_DEL:

@@ -61,6 +61,7 @@ bool audit_covers(uint16_t op)
     case OP_SHARD_CANCEL:
     case OP_LOCKSTEP_RAISE:
     case OP_LOCKSTEP_SCRUB:
+    case OP_REPAIR_BEGIN:
     case OP_TX_RESOLVE:
     case OP_ROUTE_SET:
     case OP_ROUTE_DEL:

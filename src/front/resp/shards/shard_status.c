@@ -4,6 +4,7 @@
 #include "front/resp/core/front_text.h"
 #include "front/resp/shards/shards.h"
 #include "node/capabilities.h"
+#include "node/node_repair.h"
 #include "service/directory/directory_transfers.h"
 
 bool shard_is_reserved(const struct front *front, uint32_t group)
@@ -53,6 +54,8 @@ static const char *transfer_state(const struct node *node, const struct director
 const char *shard_state(const struct node *node, const struct shard_standard *standard, uint32_t group, bool moves)
 {
     const struct directory_transfer *transfer = directory_transfer_of(node_directory(node), group);
+    if (node_repair_is_unfinished(node, group))
+        return "repairing";
     if (node_group_leader(node, group) == 0)
         return "leaderless";
     if (transfer != NULL && !moves)

@@ -241,7 +241,7 @@ bool raft_undelivered(const void *member, uint64_t *cursor, struct effect_delive
 {
     const struct raft *self = member;
     uint64_t term = raft_log_last_term(&self->log), at;
-    if (!joins(self, self->restore_index, self->restore_term, &at))
+    if (!self->common.started && !joins(self, self->restore_index, self->restore_term, &at))
         return false; /* a start would drop this log too */
     while (self->log.head + *cursor < self->log.tail) {
         const struct raft_slot *slot = raft_log_at(&self->log, self->log.head + (*cursor)++);

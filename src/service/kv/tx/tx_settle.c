@@ -52,6 +52,17 @@ struct tx_settled tx_settle(struct kv *kv, struct span commits)
     return settled;
 }
 
+void tx_abort_open_parts(struct kv *kv)
+{
+    struct kv_row_walk walk = kv_row_walk(kv, TX_PARTS, (struct item_key){0});
+    kv->voice = NULL;
+    for (struct item item; kv_row_next(&walk, &item);) {
+        struct tx_part part = part_in(item);
+        if (part.state != TX_PREPARED)
+            part_end(kv, &part, false);
+    }
+}
+
 void tx_abort_parts(struct kv *kv)
 {
     struct kv_row_walk walk = kv_row_walk(kv, TX_PARTS, (struct item_key){0});

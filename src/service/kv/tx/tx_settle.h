@@ -23,6 +23,9 @@ bool tx_awaits_younger_home(struct kv *kv);
 /* Ends every part, and forgets the letters, fences and commands that wait. `commits` are the ids from all homes. */
 struct tx_settled tx_settle(struct kv *kv, struct span commits);
 
+/* For a repaired shard, which may have lost some steps of its parts: aborts those that are not prepared. */
+void tx_abort_open_parts(struct kv *kv);
+
 /* For a split: aborts all transactions that have a part here. */
 void tx_abort_parts(struct kv *kv);
 

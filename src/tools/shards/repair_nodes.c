@@ -1,0 +1,170 @@
+/* The nodes of a cluster, for a repair (repair_internal.h). */
+#include "service/directory/directory_shards.h"
+#include "tools/shards/repair_internal.h"
+
+enum { ANSWER_MS = 5000, WORDS_MAX = 5 + ROSTER_MEMBERS_MAX };
+
+enum cluster_outcome witness_ask(struct witness *witness, const char *command, const uint64_t *numbers, uint32_t count,
+                                 const struct span *bytes, struct resp_value *out)
+{
+    char texts[WORDS_MAX][24];
+    const char *words[WORDS_MAX + 1] = {command};
+    size_t sizes[WORDS_MAX] = {strlen(command)};
+    for (uint32_t i = 0; i < count; i++) {
+        sizes[1 + i] = (size_t)snprintf(texts[i], sizeof texts[i], "%" PRIu64, numbers[i]);
+        words[1 + i] = texts[i];
+    }
+    if (bytes != NULL) {
+        words[1 + count] = bytes->size > 0 ? (const char *)bytes->data : "";
+        sizes[1 + count] = bytes->size;
+    }
+    return cluster_ask_sized(&witness->link, words, sizes, out);
+}
+
+enum cluster_outcome witness_look(struct witness *witness, uint32_t group)
+{
+    struct resp_value answer;
+    enum cluster_outcome outcome = witness_ask(witness, "REPAIR.LOOK", &(uint64_t){group}, 1, NULL, &answer);
+    const struct resp_value *at = answer.items;
+    if (outcome == CLUSTER_OK && (answer.count < LOOK_PLACES || at[LOOK_NODE].integer != witness->id))
+        outcome = cluster_fail(&witness->link, CLUSTER_UNREACHABLE, "%s is another node now", witness->link.address);
+    witness->answers = outcome == CLUSTER_OK;
+    if (witness->answers) {
+        witness->has_copy = at[LOOK_HAS_COPY].integer != 0;
+        witness->copy = (struct repair_copy){.instance = (uint32_t)at[LOOK_INSTANCE].integer,
+                                             .index = (uint64_t)at[LOOK_INDEX].integer,
+                                             .time_ns = at[LOOK_TIME].integer,
+                                             .votes = at[LOOK_VOTES].integer != 0,
+                                             .leads = at[LOOK_LEADS].integer != 0,
+                                             .is_suspended = at[LOOK_IS_SUSPENDED].integer != 0};
+        witness->is_unfinished = at[LOOK_IS_UNFINISHED].integer != 0;
+        if (!repair_record_decode(span_of(at[LOOK_RECORD].text, at[LOOK_RECORD].size), &witness->record))
+            witness->record = (struct repair_record){0};
+    }
+    resp_value_free(&answer);
+    return outcome;
+}
+
+/* ---- the survey ---- */
+
+static json_t *ask_cluster(const struct repair *repair, const char *command)
+{
+    json_t *reply = shard_ask(repair->client, (const char *const[]){command, NULL});
+    if (reply == NULL)
+        moving_fail("nothing was changed");
+    return reply;
+}
+
+static const json_t *find_shard(const json_t *shards, const char *name)
+{
+    FOR_EACH (shard, shards)
+        if (strcmp(figure_text(shard, "name"), name) == 0)
+            return shard;
+    moving_fail("there is no shard of that name; `lockstep shard list` shows the names in its first column");
+}
+
+static void add_witness(struct repair *repair, const json_t *node, const json_t *shard)
+{
+    struct witness *witness = &repair->witnesses[repair->witness_count++];
+    const char *address = figure_text(node, "client_address");
+    witness->id = figure_id(node, "node");
+    FOR_EACH (id, figure_at(shard, "members"))
+        witness->is_member |= json_integer_value(id) == witness->id;
+    cluster_link_init(&witness->link, cluster_login_of_process(ANSWER_MS), address);
+    enum cluster_outcome outcome = address[0] != '\0' ? witness_look(witness, figure_id(shard, "group"))
+                                                      : CLUSTER_UNREACHABLE;
+    if (outcome != CLUSTER_OK && !cluster_may_pass(outcome))
+        moving_fail("node %u may have a copy, and cannot be asked: %s", witness->id, witness->link.why);
+    if (witness->answers && (repair->latest == NULL || witness->record.index > repair->latest->record.index))
+        repair->latest = witness;
+}
+
+static void read_directory(struct repair *repair)
+{
+    struct resp_value answer;
+    directory_init(&repair->directory, moving_heap());
+    struct witness *witness = &repair->witnesses[repair->latest - repair->witnesses];
+    if (witness_ask(witness, "GROUP.DIRECTORY", NULL, 0, NULL, &answer) != CLUSTER_OK)
+        moving_fail("%s; a repair needs a majority of the group default", witness->link.why);
+    if (!directory_decode(span_of(answer.text, answer.size), &repair->directory))
+        moving_fail("this build cannot read the cluster's list of groups; use the one that the nodes run");
+    resp_value_free(&answer);
+}
+
+void repair_survey(struct repair *repair, const char *name)
+{
+    json_t *shards = ask_cluster(repair, "SHARD.LIST"), *text = ask_cluster(repair, "MEMBER.LIST");
+    json_t *members = json_is_string(text) ? json_loads(json_string_value(text), JSON_DECODE_INT_AS_REAL, NULL) : NULL;
+    const json_t *shard = find_shard(shards, name);
+    FOR_EACH (node, figure_at(members, "nodes"))
+        if (repair->witness_count < ROSTER_NODES_MAX)
+            add_witness(repair, node, shard);
+    if (repair->latest == NULL)
+        moving_fail("no node answers at the address that the cluster has for it");
+    read_directory(repair);
+    if ((repair->shard = directory_find(&repair->directory, span_string(name))) == NULL)
+        moving_fail("%s has just been dropped", name);
+    json_decref(members);
+    json_decref(text);
+    json_decref(shards);
+}
+
+/* ---- the new members ---- */
+
+static bool is_chosen(const struct repair_wish *wish, uint32_t id)
+{
+    for (uint32_t i = 0; i < wish->count; i++)
+        if (wish->nodes[i] == id)
+            return true;
+    return false;
+}
+
+static bool shares_zone(const struct repair_wish *wish, const json_t *nodes, const json_t *node)
+{
+    for (uint32_t i = 0; i < wish->count; i++)
+        if (strcmp(figure_text(figure_find(nodes, "node", wish->nodes[i]), "zone"), figure_text(node, "zone")) == 0)
+            return true;
+    return false;
+}
+
+/* Lower is better; -1: it cannot be a member. The balancer improves on the choice later. */
+static long long rank_of(const struct witness *witness, const json_t *nodes, const struct repair_wish *wish,
+                         uint64_t bytes)
+{
+    const json_t *node = figure_find(nodes, "node", witness->id);
+    long long used = figure_integer(node, "bytes"), capacity = figure_integer(node, "capacity");
+    bool has_room = witness->has_copy || capacity == 0 || used + (long long)bytes <= capacity;
+    if (!witness->answers || node == NULL || figure_integer(node, "replica") != 0 || !has_room ||
+        witness->copy.is_suspended || is_chosen(wish, witness->id))
+        return -1;
+    int drawbacks = 4 * (figure_integer(node, "draining") != 0) + 2 * shares_zone(wish, nodes, node) +
+                    !witness->is_member;
+    return (long long)drawbacks << 56 | used;
+}
+
+struct witness *repair_choose_members(struct repair *repair, const struct witness *source, uint64_t bytes,
+                                      struct repair_wish *out)
+{
+    json_t *status = ask_cluster(repair, "SHARD.STATUS"), *nodes = figure_at(status, "nodes");
+    struct witness *first = NULL;
+    while (out->count < figure_integer(status, "copies") && out->count < ROSTER_MEMBERS_MAX) {
+        struct witness *best = NULL;
+        long long best_rank = 0;
+        for (struct witness *at = repair->witnesses; at < repair->witnesses + repair->witness_count; at++) {
+            long long rank = rank_of(at, nodes, out, bytes);
+            rank = rank > 0 && at == source ? 0 : rank;
+            if (rank >= 0 && (best == NULL || rank < best_rank)) {
+                best = at;
+                best_rank = rank;
+            }
+        }
+        if (best == NULL)
+            break;
+        first = first != NULL ? first : best;
+        out->nodes[out->count++] = best->id;
+    }
+    json_decref(status);
+    if (first == NULL)
+        moving_fail("no node has room for the shard's %s; add a machine", amount_of_bytes((double)bytes).text);
+    return first;
+}
