@@ -5,6 +5,7 @@
  *     LOST      a write is kept if it was acknowledged before the repaired state ends, or after the repair was recorded
  *     RISE      a fencing token is higher than all that were returned before it was asked for
  *     TORN      a transaction that is left in only one of the shards was named
+ *     SLOTS     each shard owns what the directory lists, and a slot that has lost its keys was reported
  *     ATOMIC    one that has lost a step does not commit
  *     PROGRESS  the repair ends, and at last all members are equal and keep no transaction (lab/world/sites/settling.h)
  *
@@ -13,6 +14,7 @@
 #include "base/panic.h"
 #include "lab/judge/shards_testing.h"
 #include "lab/world/sites/repairer.h"
+#include "node/node_transfers.h"
 #include "node/repair/repair_rules.h"
 
 enum story {
@@ -23,6 +25,8 @@ enum story {
     RIVAL_COMES_LATE,   /* it has read the copy before the other repair, and goes on after it */
     RIVAL_OVERTAKES,    /* it begins when the other is half done */
     STATE_IS_OLD,       /* as that of a backup is; and the clocks of the remaining nodes go back */
+    SHARD_GIVES,        /* slots to the other one when it is lost, or has just done so; its state may be old */
+    SHARD_RECEIVES,     /* the same in the other direction */
     STORIES
 };
 
@@ -59,7 +63,7 @@ static struct {
 } run;
 
 /* Of all runs. */
-static uint64_t torn_count, repeated_count;
+static uint64_t torn_count, repeated_count, gap_count, handed_count;
 
 /* ---- clients ---- */
 
@@ -83,7 +87,7 @@ static void write_next(struct world *world, struct line *line, struct writer *wr
     writer->next_ns = world->now_ns + (int64_t)random_below(&sites.random, 2 * THINK_MS) * NS_PER_MS;
     run.all[number].job = (enum line_job)line->number;
     if (line->number == ADDS)
-        line_say(line, "SET {b}%u 1\n", number);
+        line_say(line, "SET {%u}c 1\n", number);
     else if (line->number == TRANSACTS)
         line_say(line, "MSET {a}%u 1 {b}%u 1\n", number, number);
     else
@@ -215,13 +219,37 @@ static bool take_first_step(struct world *world)
     return run.story != STATE_IS_OLD || tell("SET {b}first 1");
 }
 
+static bool moves_slots(void)
+{
+    return run.story == SHARD_GIVES || run.story == SHARD_RECEIVES;
+}
+
 static bool save_state(struct world *world)
 {
-    if (run.story == STATE_IS_OLD && run.old_state == NULL) {
+    bool is_old = run.story == STATE_IS_OLD || (moves_slots() && world->options.seed / STORIES % 3 == 0);
+    if (is_old && run.old_state == NULL) {
         run.old_state = repairer_revive(world, run.shard);
         run.kept_until_ns = world->now_ns;
     }
     return run.story != STATE_IS_OLD || (tell("SET {b}second 1") && work(world));
+}
+
+/* Lasts for some slices, or for the whole transfer. */
+static bool move_slots(struct world *world)
+{
+    enum { MIDDLE = SLOT_COUNT / 2, MOVED = 4000, SLICE_BYTES = 100, MOVING_MS_MAX = 200 };
+    uint32_t other = directory_slot_owner(node_directory(node_at(world, 1)), SLOT_OF_A);
+    struct transfer_request request = {run.shard, other, MIDDLE - MOVED, MIDDLE, .slice_bytes = SLICE_BYTES};
+    char why[NODE_WHY_SIZE];
+    if (run.story == SHARD_RECEIVES)
+        request = (struct transfer_request){other, run.shard, MIDDLE, MIDDLE + MOVED, .slice_bytes = SLICE_BYTES};
+    if (moves_slots() && !run.has_struck) {
+        assert_true(node_transfer_begin(node_at(world, 1), &request, UNHEARD_COOKIE, why));
+        process_wake(&world->processes[0], world->now_ns);
+        run.next_ns = world->now_ns + (int64_t)random_below(&sites.random, MOVING_MS_MAX * NS_PER_MS);
+    }
+    run.has_struck = true;
+    return !moves_slots() || run.next_ns <= world->now_ns;
 }
 
 static bool let_old_members_go_on(struct world *world)
@@ -316,13 +344,14 @@ static bool upload(struct world *world)
 {
     struct repairer *repairer = &run.repairer;
     uint32_t first = repairer->wish.nodes[0];
-    bool is_at_end = repairer->piece.offset == repairer->state.size;
-    if (run.story == RECEIVER_DIES && !run.has_struck && (is_at_end || random_below(&sites.random, 8) == 0)) {
+    bool is_half_way = world->options.seed / STORIES % 2 == 0;
+    if (run.story == RECEIVER_DIES && !run.has_struck &&
+        repairer->piece.offset >= (is_half_way ? 1 : repairer->state.size)) {
         run.has_struck = true;
-        world_do(world, &(struct plan_item){.kind = PLAN_POWER_CUT,
+        world_do(world, &(struct plan_item){.kind = is_half_way ? PLAN_CRASH : PLAN_POWER_CUT,
                                             .node = first,
                                             .duration_ns = NS_PER_S,
-                                            .amount = 1 + (int64_t)random_below(&sites.random, 12),
+                                            .amount = is_half_way ? 0 : 1 + (int64_t)random_below(&sites.random, 12),
                                             .draw = random_below(&sites.random, UINT32_MAX)});
     }
     if (!repairer_step(repairer, world))
@@ -388,21 +417,36 @@ static bool has_key(struct world *world, uint32_t group, const char *key)
     return has;
 }
 
-static bool has_write(struct world *world, char tag, uint32_t number)
+static uint32_t slot_of_write(const char *format, uint32_t number, char key[32])
+{
+    snprintf(key, 32, format, number);
+    return slot_of_key(span_string(key));
+}
+
+static bool has_write(struct world *world, const char *format, uint32_t number)
 {
     char key[32];
-    snprintf(key, sizeof key, "{%c}%u", tag, number);
-    return has_key(world, directory_slot_owner(newest_directory(world), slot_of_key(span_string(key))), key);
+    return has_key(world, directory_slot_owner(newest_directory(world), slot_of_write(format, number, key)), key);
+}
+
+static bool is_in_gap(uint32_t number)
+{
+    char key[32];
+    uint32_t slot = slot_of_write("{%u}c", number, key);
+    for (uint32_t i = 0; i < run.repairer.gaps.gap_count; i++)
+        if (slot >= run.repairer.gaps.gaps[i].first_slot && slot < run.repairer.gaps.gaps[i].end_slot)
+            return true;
+    return false;
 }
 
 static void judge_write(struct world *world, uint32_t number)
 {
     int64_t acknowledged_ns = run.all[number].acknowledged_ns;
-    bool is_due = acknowledged_ns != 0 && (acknowledged_ns < run.kept_until_ns || acknowledged_ns > run.recorded_ns);
-    bool has_b = has_write(world, 'b', number);
-    bool is_torn = run.all[number].job == TRANSACTS && has_write(world, 'a', number) != has_b;
+    bool adds = run.all[number].job == ADDS, is_kept = has_write(world, adds ? "{%u}c" : "{b}%u", number);
+    bool was_in_state = acknowledged_ns != 0 && acknowledged_ns < run.kept_until_ns && !(adds && is_in_gap(number));
+    bool is_torn = !adds && has_write(world, "{a}%u", number) != is_kept;
     torn_count += is_torn;
-    if (is_due && !has_b && !run.all[number].is_named)
+    if ((was_in_state || acknowledged_ns > run.recorded_ns) && !is_kept && !run.all[number].is_named)
         world_fail(world, "LOST", "write %u, which was acknowledged at %lld ms, is gone", number,
                    (long long)(acknowledged_ns / NS_PER_MS));
     if (is_torn && !run.all[number].is_named && run.has_named_all)
@@ -418,6 +462,8 @@ static bool settle(struct world *world)
         for (uint32_t line = 0; line < SITE_LINES; line++)
             if (run.writers[place][line].asks || !world_is_up(world, place))
                 return UNSETTLED("PROGRESS a client of node %u gets no answer", place + 1);
+    if (directory->transfer_count > 0)
+        return UNSETTLED("PROGRESS the transfer does not end");
     for (uint32_t i = 0; i < directory->count; i++)
         if (settled_member(world, &directory->groups[i]) == NULL)
             return false;
@@ -426,6 +472,8 @@ static bool settle(struct world *world)
             judge_write(world, number);
     if (has_key(world, run.shard, "{b}first") != has_key(world, run.shard, "{b}second"))
         world_fail(world, "ATOMIC", "a transaction has committed without its second step");
+    gap_count += run.repairer.gaps.gap_count;
+    handed_count += run.repairer.handed_over;
     world_stop(world);
     return false;
 }
@@ -438,6 +486,7 @@ static bool (*const steps[])(struct world *world) = {pause_balancer,
                                                      take_first_step,
                                                      work,
                                                      save_state,
+                                                     move_slots,
                                                      let_old_members_go_on,
                                                      lose_majority,
                                                      await_operator,
@@ -509,10 +558,11 @@ static void a_repair_loses_only_what_it_says(void **state)
     (void)state;
     for (unsigned long long seed = first_seed; seed <= last_seed; seed++)
         violations += sites_report("world_repair_test", seed, run_seed(seed, NULL));
-    print_message("%llu transactions were torn, and %llu repairs were made again\n", (unsigned long long)torn_count,
-                  (unsigned long long)repeated_count);
+    print_message("torn transactions: %llu; repairs made again: %llu; gaps: %llu; sealed slices handed over: %llu\n",
+                  (unsigned long long)torn_count, (unsigned long long)repeated_count, (unsigned long long)gap_count,
+                  (unsigned long long)handed_count);
     assert_int_equal(violations, 0);
-    assert_true(last_seed - first_seed < STORIES || (torn_count > 0 && repeated_count > 0));
+    assert_true(last_seed - first_seed < STORIES || (torn_count > 0 && repeated_count > 0 && gap_count > 0));
 }
 
 static void expect_need(const char *rule, enum story story, const char *property)
@@ -520,7 +570,7 @@ static void expect_need(const char *rule, enum story story, const char *property
     unsigned long long seed = STORIES + story;
     for (struct world_result result; result = run_seed(seed, rule), strcmp(result.property, property) != 0;
          seed += STORIES)
-        if (seed > 4 * STORIES)
+        if (seed > 8 * STORIES)
             fail_msg("%s: no %s, but at last \"%s %s\"", rule, property, result.property, result.sentence);
     print_message("%s: %s at seed %llu\n", rule, property, seed);
 }
@@ -534,7 +584,8 @@ static void each_rule_is_needed(void **state)
     expect_need(REPAIR_TIME_KEPT, STATE_IS_OLD, "RISE");
     expect_need(REPAIR_CALLS_RENUMBERED, STATE_IS_OLD, "LEFT");
     expect_need(REPAIR_OPEN_PARTS_KEPT, STATE_IS_OLD, "ATOMIC");
-    expect_need(REPAIR_NUMBERS_CLOSE, OLD_MEMBERS_GO_ON, "LOST");
+    expect_need(REPAIR_NUMBERS_CLOSE, OLD_MEMBERS_GO_ON, "LEFT");
+    expect_need(REPAIR_SLOTS_KEPT, SHARD_GIVES, "SLOTS");
 }
 
 int main(int argc, char **argv)

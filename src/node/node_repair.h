@@ -47,7 +47,8 @@ struct repair_wish {
     uint32_t count, nodes[ROSTER_MEMBERS_MAX]; /* the first must be the node that is asked */
 };
 /* Appends the goals (service/goals/kv_goals.h) that record the repair. They have no effect if any goal changes first,
- * so the caller looks for its ticket afterwards. Returns NULL, or the text of an error. */
+ * so the caller looks for its ticket afterwards. It also asks the shard's transfer to stop. Returns NULL, or the text
+ * of an error. */
 const char *node_repair_propose(struct node *node, const struct repair_wish *wish, struct buffer *goals);
 
 /* ---- a surviving copy ---- */
@@ -62,6 +63,17 @@ struct repair_copy {
 /* False: this node has no whole copy of the shard in its memory. `out` is set in any case. */
 bool node_repair_copy(const struct node *node, uint32_t group, struct repair_copy *out);
 
+/* How far a group's copy has come in its latest transfer (service/kv/transfer/transfer.h). */
+struct repair_progress {
+    uint32_t transfer, edge;
+    uint32_t sealed_edge;    /* behind the slice that it has sealed, */
+    uint64_t sealed_attempt; /* or 0: it has none */
+    uint64_t generation;
+    bool may_decide; /* it has closed a slice, so its edge may yet move */
+};
+/* Also for `default`. All zeros if this node has no whole copy. */
+struct repair_progress node_repair_progress(const struct node *node, uint32_t group);
+
 /* The places in the reply to REPAIR.LOOK. All are integers but the record, which is empty if there is none. */
 enum repair_look {
     LOOK_NODE,
@@ -73,6 +85,12 @@ enum repair_look {
     LOOK_LEADS,
     LOOK_IS_SUSPENDED,
     LOOK_IS_UNFINISHED,
+    LOOK_TRANSFER,
+    LOOK_EDGE,
+    LOOK_SEALED_EDGE,
+    LOOK_SEALED_ATTEMPT,
+    LOOK_GENERATION,
+    LOOK_MAY_DECIDE,
     LOOK_RECORD,
     LOOK_PLACES,
 };

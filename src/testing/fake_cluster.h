@@ -412,6 +412,12 @@ bool node_repair_copy(const struct node *node, uint32_t group, struct repair_cop
     return false;
 }
 
+struct repair_progress node_repair_progress(const struct node *node, uint32_t group)
+{
+    (void)node, (void)group;
+    return (struct repair_progress){0};
+}
+
 int node_repair_tail(struct node *node, uint32_t group, uint64_t index, uint64_t skipped, size_t bytes,
                      struct buffer *out)
 {

@@ -7,6 +7,7 @@
 #include "base/panic.h"
 #include "base/time.h"
 #include "node/node_balance.h"
+#include "service/directory/directory_transfers.h"
 
 enum { PIECE_BYTES = 2048, PROPOSE_AGAIN_MS = 300 };
 static const uint64_t UNHEARD_COOKIE = (uint64_t)(NODE_DOORS_MAX - 1) << NODE_DOOR_SHIFT;
@@ -151,14 +152,45 @@ static void take_error(struct repairer *repairer, const char *error)
         repairer->phase = REPAIRER_FAILED;
 }
 
+/* False: the shard's partner in a transfer has no leader, or may yet move its edge. */
+static bool find_partner(struct world *world, const struct directory_transfer *transfer, uint32_t group,
+                         struct repair_progress *out)
+{
+    uint32_t partner = transfer->giver == group ? transfer->receiver : transfer->giver;
+    for (struct process *at = world->processes; at < world->processes + world->member_count; at++) {
+        struct repair_copy copy;
+        if (at->up && node_repair_copy(at->node, partner, &copy) && copy.leads) {
+            *out = node_repair_progress(at->node, partner);
+            return !out->may_decide;
+        }
+    }
+    return false;
+}
+
+static void make_state(struct repairer *repairer, struct world *world, const struct repair_record *record)
+{
+    const struct directory *directory = node_directory(first_of(repairer, world)->node);
+    const struct directory_transfer *transfer = directory_transfer_of(directory, record->group);
+    struct repair_progress partner;
+    struct repair_slots slots;
+    if (transfer != NULL && !find_partner(world, transfer, record->group, &partner))
+        return;
+    invariant(
+        repair_settle_slots(repairer->revival, record->group, directory, transfer != NULL ? &partner : NULL, &slots) &&
+            repair_find_gaps(repairer->revival, &slots, world->heap, &repairer->gaps) &&
+            repair_renew_state(repairer->revival, record, &slots, world->options.rules_off) &&
+            repair_put_state(repairer->revival, record, keep_piece, repairer),
+        "the new state has room");
+    repairer->handed_over = slots.handed_attempt != 0;
+    directory_free(&slots.directory);
+    repairer->phase = REPAIRER_UPLOADS;
+}
+
 static void propose(struct repairer *repairer, struct world *world, struct node *node)
 {
     struct repair_record record;
     if (node_repair_record(node, repairer->wish.group, &record) && record.ticket == repairer->wish.ticket) {
-        invariant(repair_renew_state(repairer->revival, &record, node_directory(node), world->options.rules_off) &&
-                      repair_put_state(repairer->revival, &record, keep_piece, repairer),
-                  "the new state has room");
-        repairer->phase = REPAIRER_UPLOADS;
+        make_state(repairer, world, &record);
         return;
     }
     if (repairer->propose_ns > world->now_ns || !node_request_room(node, 0, false))

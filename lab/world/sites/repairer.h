@@ -12,6 +12,8 @@ struct repairer {
     struct revival *revival;
     struct repair_wish wish;
     int64_t propose_ns;
+    struct ownership gaps; /* once it uploads, */
+    bool handed_over;      /* and whether the partner of a transfer adopts a sealed slice */
     struct buffer state;
     struct repair_piece piece; /* the next one, without its bytes */
 };

@@ -1,11 +1,13 @@
 /* What a surviving copy of a shard tells (node/node_repair.h). Its state is read as for a backup. */
+#include "base/time.h"
+#include "node/node_shards.h"
 #include "node/node_stream.h"
 #include "node/repair/repair_internal.h"
 
 static struct member *whole_copy(const struct node *node, uint32_t group)
 {
     struct member *member = node_member_of(node, group);
-    bool is_whole = member != NULL && member->spec->is_shard && member->role->holds_copy && member->started &&
+    bool is_whole = member != NULL && node_shard(node, group) != NULL && member->role->holds_copy && member->started &&
                     member->adopting.phase == ADOPT_NONE;
     return is_whole ? member : NULL;
 }
@@ -24,6 +26,22 @@ bool node_repair_copy(const struct node *node, uint32_t group, struct repair_cop
                                 .votes = status.voter,
                                 .leads = member->orderer == node->options->id};
     return true;
+}
+
+struct repair_progress node_repair_progress(const struct node *node, uint32_t group)
+{
+    struct member *member = whole_copy(node, group);
+    if (member == NULL)
+        return (struct repair_progress){0};
+    const struct kv_shard *shard = node_shard(node, group);
+    const struct kv_transfer *transfer = &shard->transfer;
+    return (struct repair_progress){.transfer = transfer->number,
+                                    .edge = transfer_edge(transfer),
+                                    .sealed_edge = transfer->downward ? transfer->slice_first : transfer->slice_end,
+                                    .sealed_attempt = transfer->phase == SLICE_SEALED ? transfer->attempt : 0,
+                                    .generation = kv_shard_generation(shard),
+                                    .may_decide = transfer->phase == SLICE_CLOSED &&
+                                                  transfer->until_ms > member_time_ns(member) / NS_PER_MS};
 }
 
 static int append_entry(struct member *member, const struct effect_deliver *entry, struct buffer *out)

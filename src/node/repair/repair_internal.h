@@ -5,6 +5,7 @@
  *     repair_upload.c   taking the new state
  *     repair_part.c     where the kernel calls all this; keeping old members from being heard
  *     repair_state.c    outside the cluster: making the new state
+ *     repair_slots.c    outside the cluster: settling its slots
  *     repair_torn.c     outside the cluster: finding the transactions that may be torn */
 #ifndef LOCKSTEP_NODE_REPAIR_REPAIR_INTERNAL_H
 #define LOCKSTEP_NODE_REPAIR_REPAIR_INTERNAL_H

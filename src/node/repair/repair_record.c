@@ -1,7 +1,7 @@
 /* The record of a repair (node/node_repair.h). It is a goal of `default` under the shard's number. */
 #include "node/node_balance.h"
+#include "node/node_transfers.h"
 #include "node/repair/repair_internal.h"
-#include "service/directory/directory_shards.h"
 
 enum { GOAL_REPAIR = 32 }; /* beside those of enum goal_kind */
 
@@ -42,6 +42,8 @@ static const char *hindrance(const struct node *node, const struct repair_wish *
     const struct group_figures *figures = node_group_figures(node, wish->group);
     if (listed == NULL || listed->shard.standing != SHARD_LISTED)
         return "ERR there is no such shard";
+    if (directory_reserved_heir(&node->directory, wish->group) != NULL)
+        return "ERR this shard is in the middle of a split that copies it; only `lockstep recover` can end that";
     if (node_repair_keyspace(node) == NULL || !node_figures_are_whole(node))
         return "TRYAGAIN this node does not know the state of the cluster yet";
     if (member_level(node->members[0]) < LEVEL_REPAIR)
@@ -98,6 +100,9 @@ const char *node_repair_propose(struct node *node, const struct repair_wish *wis
         return "ERR this shard has been repaired too often; restore a backup";
     if ((error = take_members(node, wish, &record)) != NULL)
         return error;
+    const struct directory_transfer *transfer = directory_transfer_of(&node->directory, wish->group);
+    if (transfer != NULL && !transfer->stops && !node_transfer_stop(node, transfer->number, NODE_COOKIE_OWN))
+        return "TRYAGAIN too many commands are under way at this node";
     uint8_t bytes[REPAIR_RECORD_BYTES_MAX];
     bool fits = goal_append_condition(goals, node_goals_version(node)) &&
                 goal_append(goals, (struct goal_entry){GOAL_REPAIR, wish->group, repair_record_encode(&record, bytes)});

@@ -19,9 +19,11 @@
 #define REPAIR_CALLS_RENUMBERED "repair:calls-numbered-again"
 /* A transaction goes on although the shard has lost some of its steps, and commits without those. */
 #define REPAIR_OPEN_PARTS_KEPT "repair:open-transactions-kept"
+/* The shard keeps the slots and the transfer of its state, so a slot has two owners, or none. */
+#define REPAIR_SLOTS_KEPT "repair:slots-not-settled"
 
 #define REPAIR_RULES                                                                                                   \
     REPAIR_OLD_MEMBERS_HEARD, REPAIR_NUMBERS_CLOSE, REPAIR_RIVAL_UNNOTICED, REPAIR_TAIL_DROPPED, REPAIR_TIME_KEPT,     \
-        REPAIR_CALLS_RENUMBERED, REPAIR_OPEN_PARTS_KEPT
+        REPAIR_CALLS_RENUMBERED, REPAIR_OPEN_PARTS_KEPT, REPAIR_SLOTS_KEPT
 
 #endif

@@ -3,11 +3,13 @@
 
 #include "base/array.h"
 #include "base/crc32c.h"
+#include "base/time.h"
 #include "node/backup/former.h"
 #include "node/repair/repair_rules.h"
 #include "node/speech/speech.h"
 #include "node/succession/succession.h"
 #include "service/kv/kv_state.h"
+#include "service/kv/transfer/transfer_settle.h"
 
 /* ---- surviving copies ---- */
 
@@ -91,28 +93,55 @@ static void skip_calls(struct member *member, const struct directory *directory,
             member_speech_skip_calls(member, directory->groups[i].number, number);
 }
 
-bool repair_renew_state(struct revival *revival, const struct repair_record *record, const struct directory *directory,
+/* A transaction that is prepared here had ended before its keys left. */
+static void abort_transactions(struct kv *kv, const struct kv_shard *before)
+{
+    const struct kv_shard *now = kv_shard_of(kv);
+    tx_abort_open_parts(kv);
+    if (before->first_slot < now->first_slot || before->end_slot > now->end_slot)
+        tx_abort_parts(kv);
+}
+
+/* The generation must be above any that the lost members have had. The time in microseconds is, since each slice of a
+ * transfer raises it only by one. */
+static bool take_slots(struct revival *revival, const struct repair_slots *slots, int64_t time_ns)
+{
+    struct kv *kv = member_keyspace(revival_member(revival));
+    const struct directory_transfer *transfer = &slots->transfer;
+    uint64_t own = kv_shard_generation(kv_shard_of(kv)), time_us = (uint64_t)(time_ns / NS_PER_US);
+    uint64_t highest = own > slots->partner_generation ? own : slots->partner_generation;
+    const struct refounding refounding = {.directory = slots->directory,
+                                          .generation = (highest > time_us ? highest : time_us) + 1};
+    if (!revival_become_shard(revival, directory_find_number(&slots->directory, slots->group), &refounding))
+        return false;
+    if (transfer->number != 0)
+        kv_shard_stop_at(kv, transfer->edge, transfer->receiver, slots->handed_attempt, time_ns);
+    return true;
+}
+
+bool repair_renew_state(struct revival *revival, const struct repair_record *record, const struct repair_slots *slots,
                         const char *const *rules_off)
 {
     struct member *member = revival_member(revival);
-    const struct directory_group *listed = directory_find_number(directory, record->group);
-    const struct refounding refounding = {.directory = *directory};
+    const struct refounding refounding = {.directory = slots->directory};
     int64_t time_ns = repair_end_state(revival);
+    const struct kv_shard before = *kv_shard_of(member_keyspace(member));
     if (record->time_ns > time_ns && !rules_include(rules_off, REPAIR_TIME_KEPT))
         time_ns = record->time_ns;
     struct roster roster;
     make_roster(record, time_ns, &roster);
-    if (!revival_become_shard(revival, listed, &refounding))
+    if (!rules_include(rules_off, REPAIR_SLOTS_KEPT) && !take_slots(revival, slots, time_ns))
         return false;
     if (member->spec->group != record->group &&
         !(revival_drop_keys(revival) && revival_refound(revival, &roster, &refounding, &(struct tx_settled){0})))
         return false;
     member->state_index = record->index;
-    member_speech_forget_nodes(member);
-    if (!rules_include(rules_off, REPAIR_OPEN_PARTS_KEPT))
-        tx_abort_open_parts(member_keyspace(member));
+    if (!rules_include(rules_off, REPAIR_OPEN_PARTS_KEPT)) {
+        member_speech_forget_nodes(member);
+        abort_transactions(member_keyspace(member), &before);
+    }
     if (!rules_include(rules_off, REPAIR_CALLS_RENUMBERED))
-        skip_calls(member, directory, record->index);
+        skip_calls(member, &slots->directory, record->index);
     if (member->sessions.level < LEVEL_REPAIR)
         member->sessions.level = LEVEL_REPAIR;
     member_found_roster(member, &roster);

@@ -3,8 +3,7 @@
 #ifndef LOCKSTEP_NODE_REPAIR_REPAIR_STATE_H
 #define LOCKSTEP_NODE_REPAIR_REPAIR_STATE_H
 
-#include "node/backup/revival.h"
-#include "node/node_repair.h"
+#include "node/repair/repair_slots.h"
 
 /* ---- surviving copies ---- */
 
@@ -21,11 +20,11 @@ int64_t repair_end_state(struct revival *revival);
 /* The memory that its data takes. */
 uint64_t repair_state_bytes(const struct revival *revival);
 
-/* Makes it the first state of the record's instance. It forgets the nodes' connections and its own open calls, and
- * aborts the transactions that are not prepared. The prepared ones are left to their homes. A shard that is to be empty
- * is made from the state of `default`, which has the cluster's functions and settings. `rules_off` is for the
- * laboratory. False: no memory. */
-bool repair_renew_state(struct revival *revival, const struct repair_record *record, const struct directory *directory,
+/* Makes it the first state of the record's instance, with those slots. It forgets the nodes' connections and its own
+ * open calls, and aborts the transactions that are not prepared. The prepared ones are left to their homes. A shard
+ * that is to be empty is made from the state of `default`, which has the cluster's functions and settings. `rules_off`
+ * is for the laboratory. False: no memory. */
+bool repair_renew_state(struct revival *revival, const struct repair_record *record, const struct repair_slots *slots,
                         const char *const *rules_off);
 
 /* Calls `put` with each piece of the state, and then with the end. False: that has returned false, or memory is

@@ -5,7 +5,7 @@
 #include "tools/backup/backup_time.h"
 #include "tools/shards/repair_internal.h"
 
-enum { PATIENCE_S = 30, LOOK_US = 50000, PIECE_US = 1000 };
+enum { PIECE_US = 1000 };
 
 /* ---- before anything changes ---- */
 
@@ -41,12 +41,6 @@ static void say_copies(const struct repair *repair, const struct witness *best)
                                       : "has no copy");
 }
 
-static const char *name_of(const struct repair *repair, uint32_t number)
-{
-    const struct directory_group *group = directory_find_number(&repair->directory, number);
-    return number == 0 ? "default" : group != NULL ? group->name : "a group that was dropped";
-}
-
 static void say_torn(void *context, const struct tx_clue *clue)
 {
     const struct repair *repair = context;
@@ -55,7 +49,7 @@ static void say_torn(void *context, const struct tx_clue *clue)
     tx_id_print(&text, tx_id_load(clue->id));
     struct phrase line = phrase_of("transaction %s may be torn", id);
     if (clue->other != repair->shard->number)
-        phrase_add(&line, "; it also has keys in %s", name_of(repair, clue->other));
+        phrase_add(&line, "; it also has keys in %s", repair_name_of(repair, clue->other));
     if (clue->key_size > 0)
         phrase_add(&line, "; one of its keys is %s%s", moving_quoted(span_of(clue->key, clue->key_size)),
                    clue->key_size == TX_CLUE_KEY_MAX ? "..." : "");
@@ -92,24 +86,6 @@ static void say_loss(struct repair *repair, struct revival *revival, const char 
 }
 
 /* ---- the repair ---- */
-
-/* The goals of `default` may change between a node's look and its write, and then nothing is recorded. */
-static void record(const struct repair *repair, struct witness *first, const struct repair_wish *wish)
-{
-    uint64_t numbers[3 + ROSTER_MEMBERS_MAX] = {wish->group, wish->after, wish->ticket};
-    for (uint32_t i = 0; i < wish->count; i++)
-        numbers[3 + i] = wish->nodes[i];
-    for (int64_t until_ns = clock_monotone_ns() + PATIENCE_S * NS_PER_S;; usleep(LOOK_US)) {
-        struct resp_value answer;
-        enum cluster_outcome outcome = witness_ask(first, "REPAIR.BEGIN", numbers, 3 + wish->count, NULL, &answer);
-        struct phrase why = phrase_of("%s", outcome != CLUSTER_OK ? first->link.why : "the cluster is too busy");
-        resp_value_free(&answer);
-        if (witness_look(first, wish->group) == CLUSTER_OK && first->record.ticket == wish->ticket)
-            return;
-        if ((outcome != CLUSTER_OK && !cluster_may_pass(outcome)) || clock_monotone_ns() > until_ns)
-            moving_fail("the repair of %s has not begun: %s", repair->shard->name, why.text);
-    }
-}
 
 static bool put(void *context, const struct repair_piece *piece)
 {
@@ -148,18 +124,22 @@ static void await_leader(struct repair *repair, const struct repair_record *own)
 }
 
 static void carry_out(struct repair *repair, struct revival *revival, struct witness *first,
-                      const struct repair_wish *wish)
+                      const struct repair_wish *wish, const struct repair_slots *slots,
+                      const struct directory_group *lost_partner)
 {
-    record(repair, first, wish);
+    repair_record(first, wish, repair->shard->name);
     const struct repair_record own = first->record;
     moving_leaves("The repair is recorded, so the shard's old members cannot serve it any more. No copy was changed. "
                   "Repeat the command.");
-    moving_require_memory(repair_renew_state(revival, &own, &repair->directory, NULL) &&
+    repair_hold_partner(repair, revival, slots, lost_partner, wish);
+    moving_require_memory(repair_renew_state(revival, &own, slots, NULL) &&
                           repair_put_state(revival, &own, put, first));
     moving_leaves(NULL);
     moving_say("node %u has the state", first->id);
     await_leader(repair, &own);
     moving_say("%s serves again", repair->shard->name);
+    if (lost_partner != NULL)
+        moving_say("Now repair %s.", lost_partner->name);
 }
 
 static struct revival *revive(struct repair *repair, struct repair_options *options, char **backups, int count,
@@ -192,8 +172,6 @@ static struct revival *revive(struct repair *repair, struct repair_options *opti
 bool shard_repair(const struct shard_client *client, struct repair_options *options, char **arguments, int count)
 {
     moving_begin_small("shard");
-    if (options->accepted != NULL && strcmp(options->accepted, arguments[0]) != 0)
-        moving_fail("--accept-loss must name the shard that is repaired");
     if (options->is_empty && count > 1)
         moving_fail("name either a backup or --empty");
     struct repair *repair = moving_allocate(sizeof *repair);
@@ -205,17 +183,24 @@ bool shard_repair(const struct shard_client *client, struct repair_options *opti
                                .after = repair->latest->record.index,
                                .ticket = ((uint64_t)clock_monotone_ns() ^ (uint64_t)getpid() << 40) & INT64_MAX};
     struct revival *revival = revive(repair, options, arguments + 1, count - 1, &source);
+    struct repair_slots slots;
+    const struct directory_group *lost_partner = repair_plan_slots(repair, revival, options->is_empty, &slots);
+    const struct phrase names = lost_partner != NULL ? phrase_of("%s,%s", repair->shard->name, lost_partner->name)
+                                                     : phrase_of("%s", repair->shard->name);
+    if (options->accepted != NULL && strcmp(options->accepted, names.text) != 0)
+        moving_fail("nothing was changed, because --accept-loss must name the shard that is repaired: %s", names.text);
     struct witness *first = repair_choose_members(repair, source, repair_state_bytes(revival), &wish);
     struct phrase members = {""};
     for (uint32_t i = 0; i < wish.count; i++)
         phrase_add(&members, "%s%u", i > 0 ? ", " : "", wish.nodes[i]);
     moving_say("Its members would be: %s. Other nodes delete their copies, also if they return later.", members.text);
     if (options->accepted != NULL)
-        carry_out(repair, revival, first, &wish);
+        carry_out(repair, revival, first, &wish, &slots, lost_partner);
     else
         moving_say("Nothing was changed. If the missing members are lost for good, repeat the command with "
                    "--accept-loss %s",
-                   repair->shard->name);
+                   names.text);
+    directory_free(&slots.directory);
     revival_free(revival);
     for (uint32_t i = 0; i < repair->witness_count; i++)
         cluster_close(&repair->witnesses[i].link);

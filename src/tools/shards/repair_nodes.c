@@ -1,4 +1,7 @@
 /* The nodes of a cluster, for a repair (repair_internal.h). */
+#include <unistd.h>
+
+#include "host/real/clock.h"
 #include "service/directory/directory_shards.h"
 #include "tools/shards/repair_internal.h"
 
@@ -37,12 +40,57 @@ enum cluster_outcome witness_look(struct witness *witness, uint32_t group)
                                              .votes = at[LOOK_VOTES].integer != 0,
                                              .leads = at[LOOK_LEADS].integer != 0,
                                              .is_suspended = at[LOOK_IS_SUSPENDED].integer != 0};
+        witness->progress = (struct repair_progress){.transfer = (uint32_t)at[LOOK_TRANSFER].integer,
+                                                     .edge = (uint32_t)at[LOOK_EDGE].integer,
+                                                     .sealed_edge = (uint32_t)at[LOOK_SEALED_EDGE].integer,
+                                                     .sealed_attempt = (uint64_t)at[LOOK_SEALED_ATTEMPT].integer,
+                                                     .generation = (uint64_t)at[LOOK_GENERATION].integer,
+                                                     .may_decide = at[LOOK_MAY_DECIDE].integer != 0};
         witness->is_unfinished = at[LOOK_IS_UNFINISHED].integer != 0;
         if (!repair_record_decode(span_of(at[LOOK_RECORD].text, at[LOOK_RECORD].size), &witness->record))
             witness->record = (struct repair_record){0};
     }
     resp_value_free(&answer);
     return outcome;
+}
+
+bool repair_look_at(struct repair *repair, uint32_t group, struct witness *leader, struct witness *latest)
+{
+    *leader = *latest = (struct witness){0};
+    for (struct witness *at = repair->witnesses; at < repair->witnesses + repair->witness_count; at++) {
+        struct witness other = *at;
+        bool answers = at->answers && witness_look(&other, group) == CLUSTER_OK;
+        at->link = other.link;
+        if (answers && other.copy.leads && other.copy.index >= leader->copy.index)
+            *leader = other;
+        if (answers && other.record.index >= latest->record.index)
+            *latest = other;
+    }
+    return leader->copy.leads;
+}
+
+/* The goals of `default` may change between a node's look and its write, and then nothing is recorded. */
+void repair_record(struct witness *first, const struct repair_wish *wish, const char *name)
+{
+    uint64_t numbers[3 + ROSTER_MEMBERS_MAX] = {wish->group, wish->after, wish->ticket};
+    for (uint32_t i = 0; i < wish->count; i++)
+        numbers[3 + i] = wish->nodes[i];
+    for (int64_t until_ns = clock_monotone_ns() + PATIENCE_S * NS_PER_S;; usleep(LOOK_US)) {
+        struct resp_value answer;
+        enum cluster_outcome outcome = witness_ask(first, "REPAIR.BEGIN", numbers, 3 + wish->count, NULL, &answer);
+        struct phrase why = phrase_of("%s", outcome != CLUSTER_OK ? first->link.why : "the cluster is too busy");
+        resp_value_free(&answer);
+        if (witness_look(first, wish->group) == CLUSTER_OK && first->record.ticket == wish->ticket)
+            return;
+        if ((outcome != CLUSTER_OK && !cluster_may_pass(outcome)) || clock_monotone_ns() > until_ns)
+            moving_fail("the repair of %s has not begun: %s", name, why.text);
+    }
+}
+
+const char *repair_name_of(const struct repair *repair, uint32_t number)
+{
+    const struct directory_group *group = directory_find_number(&repair->directory, number);
+    return number == 0 ? "default" : group != NULL ? group->name : "a group that was dropped";
 }
 
 /* ---- the survey ---- */

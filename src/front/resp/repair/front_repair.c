@@ -18,6 +18,7 @@ static const char *look(struct node *node, uint32_t group, struct buffer *reply)
     struct repair_record record;
     uint8_t bytes[REPAIR_RECORD_BYTES_MAX];
     bool has_copy = node_repair_copy(node, group, &copy), is_recorded = node_repair_record(node, group, &record);
+    const struct repair_progress progress = node_repair_progress(node, group);
     const uint64_t numbers[LOOK_RECORD] = {[LOOK_NODE] = node_id(node),
                                            [LOOK_HAS_COPY] = has_copy,
                                            [LOOK_INSTANCE] = copy.instance,
@@ -26,7 +27,9 @@ static const char *look(struct node *node, uint32_t group, struct buffer *reply)
                                            [LOOK_VOTES] = copy.votes,
                                            [LOOK_LEADS] = copy.leads,
                                            [LOOK_IS_SUSPENDED] = copy.is_suspended,
-                                           [LOOK_IS_UNFINISHED] = node_repair_is_unfinished(node, group)};
+                                           [LOOK_IS_UNFINISHED] = node_repair_is_unfinished(node, group),
+[LOOK_TRANSFER] = progress.transfer, [LOOK_EDGE] = progress.edge, [LOOK_SEALED_EDGE] = progress.sealed_edge,
+[LOOK_SEALED_ATTEMPT] = progress.sealed_attempt, [LOOK_GENERATION] = progress.generation, [LOOK_MAY_DECIDE] = progress.may_decide};
     bool fits = reply_array(reply, LOOK_PLACES);
     for (int i = 0; i < LOOK_RECORD; i++)
         fits = fits && reply_integer(reply, (int64_t)numbers[i]);

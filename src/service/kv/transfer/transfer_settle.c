@@ -1,6 +1,7 @@
 /* Giving a state other slots (transfer_settle.h). */
 #include "service/kv/transfer/transfer_settle.h"
 
+#include "service/kv/lock/kv_lock.h"
 #include "service/kv/shard/kv_shard.h"
 #include "service/kv/transfer/transfer_internal.h"
 
@@ -53,5 +54,20 @@ void kv_shard_settle(struct kv *kv, const struct kv_shard *wanted)
         kv_shard_shed_anew(kv);
     }
     kv_shard_store(kv);
+    transfer_store(kv);
+}
+
+void kv_shard_stop_at(struct kv *kv, uint32_t edge, uint32_t receiver, uint64_t handed_attempt, int64_t time_ns)
+{
+    struct kv_transfer *transfer = &kv->shard.transfer;
+    transfer->first_slot = transfer->end_slot = edge;
+    if (handed_attempt != 0) {
+        transfer->role = TRANSFER_GIVES;
+        transfer->partner = receiver;
+        transfer->attempt = transfer->decided = handed_attempt;
+        transfer->phase = SLICE_DECIDED;
+        transfer->time_ns = time_ns;
+        transfer->token = kv_token_last(kv);
+    }
     transfer_store(kv);
 }

@@ -8,5 +8,8 @@
  * split or transfer. The leftovers of a slice are dropped, but a sealed slice stays. Keys that the shard no longer owns
  * are hidden, and are dropped once it runs. So one state can be given to several shards in turn. */
 void kv_shard_settle(struct kv *kv, const struct kv_shard *wanted);
+/* Follows kv_shard_settle if the directory still lists that transfer: the shard has ended it at that edge. Unless
+ * `handed_attempt` is 0, it has still to tell the receiver that the slice of that attempt is decided. */
+void kv_shard_stop_at(struct kv *kv, uint32_t edge, uint32_t receiver, uint64_t handed_attempt, int64_t time_ns);
 
 #endif

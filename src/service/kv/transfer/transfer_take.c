@@ -151,14 +151,18 @@ static void catch_up(struct kv *kv, const struct transfer_words *words)
     kv_token_raise(kv, words->token);
 }
 
+/* A receiver ends before its giver only by a repair, which has given it the slots of every decision. */
 void kv_transfer_adopt(struct kv_call *call)
 {
     struct kv *kv = call->kv;
     struct kv_transfer *transfer = &kv->shard.transfer;
     struct transfer_words words;
-    if (!transfer_read_as(call, TRANSFER_TAKES, &words, &(struct span){0}))
+    if (!transfer_read(call, &words, &(struct span){0}))
         return;
-    if (words.attempt > transfer->decided) {
+    bool is_receiver = words.number == transfer->number && transfer->role != TRANSFER_GIVES;
+    if (kv_call_failed(call, is_receiver ? NULL : TRANSFER_ERROR_OUTDATED))
+        return;
+    if (transfer->role == TRANSFER_TAKES && words.attempt > transfer->decided) {
         bool is_sealed = words.attempt == transfer->attempt && transfer->phase == SLICE_SEALED;
         if (kv_call_failed(call, is_sealed ? NULL : "ERR the receiving shard has lost the slice that it had sealed"))
             return;
