@@ -3,6 +3,7 @@
 """A sharded cluster is saved while it splits and moves shards, and is then restored and recovered."""
 import binascii
 import hashlib
+import json
 import pathlib
 import shutil
 import subprocess
@@ -34,11 +35,21 @@ def values(port, keys):
     return until("the keys are read", once)
 
 
-def split(port, parent, slot, heir):
-    def is_reserved():
+def begin_split(port, parent, slot):
+    count = len(until("the groups are listed", lambda: talk(port, "GROUP.LIST"))[0])
+
+    def is_listed():
         answers = talk(port, f"GROUP.SPLIT {parent} {slot}", "GROUP.LIST")
-        return answers is not None and heir in answers[1]
-    until(f"{heir} is reserved", is_reserved)
+        return answers is not None and len(answers[1]) > count
+    until(f"{parent} begins to split", is_listed)
+
+
+def split(port, parent, slot):
+    def has_ended():
+        shards = json.loads(run("shard", "list", "-o", "json", "-p", str(port)))
+        return any(shard["first_slot"] == slot and shard["name"] != parent for shard in shards)
+    begin_split(port, parent, slot)
+    until(f"{parent} has split", has_ended, despite=AssertionError)
 
 
 def members(port, change, group):
@@ -117,7 +128,7 @@ def check_lost_shard(site, recover):
     assert sorted(ask(port, "KEYS", "key:*")) == sorted(kept)
     assert ask(port, "EVALSHA", SCRIPT_SHA, "1", "a") == 7
     put(port, "a", "new")
-    split(port, "shard-2", 12288, "shard-5")
+    split(port, "shard-2", 12288)
     assert values(port, ["a"]) == ["new"]
     end(site)
 
@@ -163,9 +174,8 @@ def main():
         site.save(port, *HOLD)
         before_splits = copy_of(site, cluster.nodes[2])
 
-        # The first shard's stream begins with an empty state, and the last one's with an ancestor's checkpoint.
-        split(port, "default", 0, "shard-1")
-        split(port, "shard-1", 8192, "shard-2")
+        split(port, "default", 0)
+        split(port, "shard-1", 8192)
         early = chain.advance()
         site.save(port, *HOLD)
         saved, late = periods(site.file)[-1][1], chain.advance()
@@ -174,7 +184,7 @@ def main():
         members(port, "remove 1 2 3", "shard-2")  # now a node that does not vote in default leads it
         site.save(port, *HOLD)
         until("a checkpoint is written", lambda: all(ask(node.port, "SAVE") == "OK" for node in cluster.processes))
-        split(port, "shard-1", 4096, "shard-3")
+        split(port, "shard-1", 4096)
         last = chain.advance()
         site.save(port, *HOLD)
         chain.stop.set()
@@ -185,22 +195,24 @@ def main():
         end(site)
         restored = site.restored(4)
         check(restored, last, chain.done)
-        split(restored, "shard-2", 12288, "shard-4")
+        split(restored, "shard-2", 12288)
         site.file += ".second"
         site.save(restored, *HOLD)
         end(site)
         alone = site.restored(1)
         assert values(alone, CHAIN) == ["new"] * len(CHAIN)
+        site.file += ".third"  # each shard has one copy here, and so gets three in a larger cluster
+        site.save(alone, *HOLD)
         check_export_and_import(site, alone)
         end(site)
         assert "shards" in refused("restore", site.file, "--data", site.folder(), "--protocol", "pbft")
 
         followers[0].kill()
-        split(port, "shard-2", 12288, "shard-4")  # it stays reserved, since the parent's only member is gone
+        begin_split(port, "shard-2", 12288)  # nothing moves, since the giver's only member is gone
         cluster.end()
         recover = ("recover", "--former-nodes", "1,2,3,4", "--nodes", "1", *(node.data for node in cluster.nodes))
         data = site.folder()
-        assert "shard-4 was under way, and is undone" in run(*recover, followers[0].data, "--data", data)
+        assert "shard-4: it has no slots, and is dropped" in run(*recover, followers[0].data, "--data", data)
         check(site.serve(data), chain.done, chain.done)
         end(site)
         check_lost_shard(site, recover)
