@@ -43,10 +43,12 @@ static uint32_t owner_of(const char *key)
 
 static void begin(struct transfer_request request)
 {
+    uint32_t before = directory_at(1)->latest_transfer;
     char why[NODE_WHY_SIZE];
     request.slice_bytes = SLICE_BYTES;
     assert_true(node_transfer_begin(node_at(1), &request, UNHEARD, why));
-    for (int hops = 0; directory_at(1)->transfer_count == 0 || directory_at(3)->transfer_count == 0; hops++) {
+    for (int hops = 0; directory_at(1)->latest_transfer == before || directory_at(3)->latest_transfer == before;
+         hops++) {
         assert_true(hops < 100);
         hop();
     }
@@ -68,12 +70,29 @@ static void move(uint32_t giver, uint32_t receiver, uint32_t first_slot, uint32_
     end();
 }
 
-/* The number of a shard chooses its first leader. These are led by the nodes 2 and 1. */
+/* The number of a shard chooses its first leader. The other group takes a number, so node 3 leads neither. */
 static void make_two_shards(void)
 {
-    move(0, 0, 0, 1);
-    move(0, 1, 1, MIDDLE);
-    move(0, 0, MIDDLE, SLOT_COUNT);
+    move(0, 0, 0, SLOT_COUNT);
+    write_promptly("GROUP.CREATE other PROTOCOL raft K 0 MEMBERS 1");
+    move(owner_of("a"), 0, MIDDLE, SLOT_COUNT);
+}
+
+/* The first transfer has moved "a", and `default` still has "b". */
+static void move_some_from_default(void)
+{
+    begin((struct transfer_request){.end_slot = SLOT_COUNT});
+    for (int hops = 0; owner_of("a") == 0; hops++) {
+        assert_true(hops < 3000);
+        hop();
+    }
+    assert_int_equal(owner_of("b"), 0);
+}
+
+static struct transfer_request upper_half_without_third(void)
+{
+    return (struct transfer_request){
+        .giver = owner_of("a"), .first_slot = MIDDLE, .end_slot = SLOT_COUNT, .member_count = 2, .members = {1, 2}};
 }
 
 static struct transfer_request merger(void)
@@ -95,12 +114,16 @@ static struct transfer_request of_prefix(bool upper, bool gathers)
                                      .prefix = span_string("p:")};
 }
 
+/* The balancer begins the second transfer. */
 static void gather_prefix(void)
 {
-    for (int upper = 0; upper < 2; upper++) {
-        begin(of_prefix(upper, true));
-        end();
+    const struct prefix_claims *list = &directory_at(1)->claims;
+    begin(of_prefix(false, true));
+    for (int waits = 0; list->claims[0].end_slot < SLOT_COUNT; waits++) {
+        assert_true(waits < 200);
+        pass(50);
     }
+    end();
 }
 
 /* Half of them have the prefix. Each ends with its number. */
@@ -206,6 +229,20 @@ static void read_during(struct reader *reader, struct transfer_request request)
     pass(100);
 }
 
+/* The balancer goes on with a prefix until it is together in all slots, or in none. */
+static void read_until_claimed(struct reader *reader, uint32_t end_slot)
+{
+    const struct directory *directory = directory_at(1);
+    for (int waits = 0; directory->transfer_count > 0 ||
+                        (directory->claims.count > 0 ? directory->claims.claims[0].end_slot : 0u) != end_slot;
+         waits++) {
+        assert_true(waits < 300);
+        read_something(reader);
+        if (directory->transfer_count == 0)
+            pass(50);
+    }
+}
+
 static void reads_of_all_keys_see_each_once(void **state)
 {
     (void)state;
@@ -215,15 +252,16 @@ static void reads_of_all_keys_see_each_once(void **state)
     await_reply(writer, "DEBUG DIGEST");
     memcpy(reader.digest, connection_output(writer).data, connection_output(writer).size - 2);
     hears(writer, reader.digest);
-    read_during(&reader, (struct transfer_request){.end_slot = MIDDLE});
-    read_during(&reader, (struct transfer_request){
-                             .first_slot = MIDDLE, .end_slot = SLOT_COUNT, .member_count = 2, .members = {1, 2}});
+    read_during(&reader, (struct transfer_request){.end_slot = SLOT_COUNT});
+    read_during(&reader, upper_half_without_third());
     read_during(&reader, of_prefix(false, true));
-    read_during(&reader, of_prefix(true, true));
+    read_until_claimed(&reader, SLOT_COUNT);
     for (int i = 0; i < 6; i++)
         read_something(&reader);
     read_during(&reader, of_prefix(true, false));
-    read_during(&reader, of_prefix(false, false));
+    send_to(writer, "SHARD.APART p:");
+    read_until_claimed(&reader, 0);
+    hears(writer, "+*");
     read_during(&reader, merger());
     for (int waits = 0; directory_at(3)->shard_count > 1; waits++) {
         assert_true(waits < 2000);
@@ -280,9 +318,9 @@ static void masters_count_the_keys_of_their_slots(void **state)
     (void)state;
     struct connection *clients[NODES + 1];
     write_keys();
-    for (int stage = 0; stage < 3; stage++) {
-        if (stage < 2)
-            move(0, 0, stage == 0 ? 0 : MIDDLE, stage == 0 ? MIDDLE : SLOT_COUNT);
+    for (int stage = 0; stage < 2; stage++) {
+        if (stage == 0)
+            make_two_shards();
         else
             gather_prefix();
         uint64_t sum = 0, count;
@@ -305,10 +343,13 @@ static void masters_count_the_keys_of_their_slots(void **state)
 static void commands_for_all_reach_default_while_it_has_slots(void **state)
 {
     (void)state;
-    move(0, 0, 0, MIDDLE);
-    ask(writer, "MSET a 1 b 2;MULTI;DBSIZE;EXEC", "+OK +OK +QUEUED \\*1 :2");
-    ask(writer, "SWAPDB 0 1;SELECT 1;MGET a b", "+OK +OK \\*2 $1 1 $1 2");
-    ask(writer, "FLUSHALL;EXISTS a b", "+OK :0");
+    write_keys();
+    ask(writer, "MSET a 1 b 2", "+OK");
+    move_some_from_default();
+    ask_promptly(writer, "FLUSHALL", "+OK");
+    assert_int_equal(owner_of("b"), 0);
+    end();
+    ask(writer, "DBSIZE", ":0");
 }
 
 static void changes_for_all_meet_every_step_of_a_transfer(void **state)
@@ -333,6 +374,33 @@ static void changes_for_all_meet_every_step_of_a_transfer(void **state)
         ask_promptly(client, "EXEC", "\\*1 :60");
     }
     assert_true(rounds > 0);
+}
+
+static void a_transfer_ends_among_transactions_that_hold_all_shards(void **state)
+{
+    (void)state;
+    struct connection *clients[] = {connect_to(1), connect_to(2)};
+    uint32_t swaps = 0;
+    write_keys();
+    make_two_shards();
+    for (int i = 0; i < 2; i++)
+        ask(clients[i], "PING", "+PONG");
+    begin(merger());
+    for (int hops = 0; directory_at(1)->transfer_count > 0; hops++) {
+        assert_true(hops < 10000);
+        for (int i = 0; i < 2; i++) {
+            if (hops > 0 && connection_output(clients[i]).size == 0)
+                continue;
+            hears(clients[i], hops > 0 ? "+OK" : "");
+            send_to(clients[i], "SWAPDB 8 9");
+            swaps++;
+        }
+        hop();
+    }
+    assert_true(swaps > 4);
+    pass(500);
+    assert_int_equal(owner_of("a"), owner_of("b"));
+    ask(writer, "DBSIZE", ":60");
 }
 
 /* ---- commands with keys ---- */
@@ -374,11 +442,14 @@ static void a_script_without_keys_finds_the_shard_of_a_prefix(void **state)
 static void a_token_stays_with_the_first_key(void **state)
 {
     (void)state;
-    static const char once[] = "MULTI;INCR a;INCR b;ONCE token EXEC";
-    move(0, 0, 0, MIDDLE);
-    ask(writer, once, "+OK +QUEUED +QUEUED \\*2 :1 :1");
-    move(0, 0, MIDDLE, SLOT_COUNT);
-    ask(writer, once, "+OK +QUEUED +QUEUED \\*2 :1 :1");
+    static const char once[] = "ONCE token EVAL \"return redis.call('incr',KEYS[1])+redis.call('incr',KEYS[2])\" 2 b a";
+    write_keys();
+    move_some_from_default();
+    ask_promptly(writer, once, ":2");
+    assert_int_equal(owner_of("b"), 0);
+    end();
+    move(owner_of("a"), 0, MIDDLE, SLOT_COUNT);
+    ask(writer, once, ":2");
     ask(writer, "MGET a b", "\\*2 $1 1 $1 1");
 }
 
@@ -386,9 +457,8 @@ static void listeners_and_waiters_outlast_a_merge(void **state)
 {
     (void)state;
     struct connection *listens = connect_to(3), *pops = connect_to(3), *spans = connect_to(2);
-    move(0, 0, 0, MIDDLE);
-    begin(
-        (struct transfer_request){.first_slot = MIDDLE, .end_slot = SLOT_COUNT, .member_count = 2, .members = {1, 2}});
+    move(0, 0, 0, SLOT_COUNT);
+    begin(upper_half_without_third());
     end();
     ask(writer, "CONFIG SET notify-keyspace-events Kl", "+OK");
     ask(listens, "SUBSCRIBE __keyspace@0__:a", "\\*3 $9 subscribe * :1");
@@ -418,8 +488,10 @@ static void a_read_goes_on_when_its_shard_turns_out_to_be_dropped(void **state)
     struct connection *client = connect_to(3);
     make_two_shards();
     ask(writer, "SET a 1", "+OK");
-    begin(merger());
+    const struct transfer_request request = merger();
+    char why[NODE_WHY_SIZE];
     bench->lose = is_for_third;
+    assert_true(node_transfer_begin(node_at(1), &request, UNHEARD, why));
     for (int waits = 0; directory_at(1)->shard_count > 1; waits++) {
         assert_true(waits < 300);
         pass(100);
@@ -540,6 +612,7 @@ int main(void)
         WITH(masters_count_the_keys_of_their_slots),
         WITH(commands_for_all_reach_default_while_it_has_slots),
         WITH(changes_for_all_meet_every_step_of_a_transfer),
+        WITH(a_transfer_ends_among_transactions_that_hold_all_shards),
         WITH(a_transaction_finds_keys_that_have_moved),
         WITH(a_script_without_keys_finds_the_shard_of_a_prefix),
         WITH(a_token_stays_with_the_first_key),

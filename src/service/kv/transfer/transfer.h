@@ -54,6 +54,10 @@ static inline void transfer_advance(struct kv *kv)
         transfer_interrupt(kv);
 }
 
+/* A transaction that held the whole shard has committed. The next one is refused until a slice has moved, or for a
+ * second. Otherwise a stream of them would end every attempt. */
+void transfer_give_turn(struct kv *kv);
+
 /* Is that stored key closed or staged? Then it must not be evicted. */
 bool transfer_freezes(const struct kv *kv, struct span key);
 

@@ -3,6 +3,7 @@
  *   transfer          one item: the fields of struct kv_transfer and the generation, a u64 each, then the prefix
  *   transfer prefix   one item: the prefix whose keys the shard owns
  *   transfer claims   prefix  ->  u16 end slot of its claim
+ *   transfer turn     one item: u64 transfer, u64 its last decided attempt, i64 the time at which its turn ends
  *   transfer staged   the giver's name of a staged lock or record of ONCE  ->  its name here
  *   transfer value    the items so far of a value that comes in several records
  *   transfer rest     the fragments so far of a record that is larger than a piece

@@ -8,7 +8,7 @@
 #include "service/kv/transfer/transfer_outflow.h"
 #include "service/kv/tx/tx_history.h"
 
-static const char ROW[] = "transfer", PREFIX_ROW[] = "transfer prefix";
+static const char ROW[] = "transfer", PREFIX_ROW[] = "transfer prefix", TURN_ROW[] = "transfer turn";
 
 #define FIELDS(X)                                                                                                      \
     X(uint64_t, generation)                                                                                            \
@@ -314,6 +314,26 @@ bool transfer_freezes(const struct kv *kv, struct span key)
     return transfer_slice_has(transfer, key, slot_of_key(key));
 }
 
+void transfer_give_turn(struct kv *kv)
+{
+    const struct kv_transfer *transfer = &kv->shard.transfer;
+    uint8_t turn[24];
+    store_u64(turn, transfer->number);
+    store_u64(turn + 8, transfer->decided);
+    store_u64(turn + 16, (uint64_t)(kv->now_ms + SLICE_PATIENCE_MS));
+    if (transfer->role != TRANSFER_ENDED)
+        kv_row_put(kv, TURN_ROW, (struct item_key){0}, span_of(turn, sizeof turn));
+}
+
+static bool has_turn(const struct kv *kv)
+{
+    const struct kv_transfer *transfer = &kv->shard.transfer;
+    struct span turn;
+    return transfer->first_slot < transfer->end_slot && kv_row_get(kv, TURN_ROW, (struct item_key){0}, &turn) &&
+           turn.size == 24 && load_u64(turn.data) == transfer->number && load_u64(turn.data + 8) == transfer->decided &&
+           kv->now_ms < (int64_t)load_u64(turn.data + 16);
+}
+
 bool transfer_refuses_part(const struct kv *kv, bool is_exclusive, uint16_t known)
 {
     const struct kv_shard *shard = &kv->shard;
@@ -325,6 +345,8 @@ bool transfer_refuses_part(const struct kv *kv, bool is_exclusive, uint16_t know
     if (shard->group != 0 && shard->has_range && shard->first_slot == shard->end_slot && !transfer->founded)
         return true;
     if (transfer->phase == SLICE_SEALED && !rule_is_off(kv->spec, TRANSFER_HOLD_UNSETTLED))
+        return true;
+    if (has_turn(kv))
         return true;
     if ((known & TX_KNOWS_TRANSFERS) != 0)
         return transfer->number != 0 && !tx_knows_transfer(known, transfer->number);

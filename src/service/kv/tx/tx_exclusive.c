@@ -130,6 +130,7 @@ void exclusive_end(struct kv *kv, bool commits)
     if (commits) {
         swap_noted(kv);
         execute_postponed(kv);
+        transfer_give_turn(kv);
     }
     kv_row_clear(kv, POSTPONED);
     (void)kv_row_remove(kv, TX_MARKS, note_key());
