@@ -101,25 +101,23 @@ static struct transfer_request merger(void)
         .giver = owner_of("a"), .receiver = owner_of("b"), .first_slot = MIDDLE, .end_slot = SLOT_COUNT};
 }
 
-/* The transfer of the prefix p: in the lower or the upper half of the slots. */
-static struct transfer_request of_prefix(bool upper, bool gathers)
+/* The first of the two transfers that gather or scatter the prefix p:. Unlike the balancer's, it has small slices. */
+static struct transfer_request of_prefix(bool gathers)
 {
     const struct key_prefix prefix = key_prefix_of(span_string("p:"));
-    const struct directory_group *keeper = directory_prefix_shard(directory_at(1), &prefix);
-    uint32_t own = keeper != NULL ? keeper->number : 0, ordinary = owner_of(upper ? "a" : "b");
-    return (struct transfer_request){.giver = gathers ? ordinary : own,
-                                     .receiver = gathers ? own : ordinary,
-                                     .first_slot = upper ? MIDDLE : 0,
-                                     .end_slot = upper ? SLOT_COUNT : MIDDLE,
+    return (struct transfer_request){.giver = gathers ? owner_of("b")
+                                                      : directory_prefix_shard(directory_at(1), &prefix)->number,
+                                     .receiver = gathers ? 0 : owner_of("a"),
+                                     .first_slot = gathers ? 0 : MIDDLE,
+                                     .end_slot = gathers ? MIDDLE : SLOT_COUNT,
                                      .prefix = span_string("p:")};
 }
 
-/* The balancer begins the second transfer. */
 static void gather_prefix(void)
 {
     const struct prefix_claims *list = &directory_at(1)->claims;
-    begin(of_prefix(false, true));
-    for (int waits = 0; list->claims[0].end_slot < SLOT_COUNT; waits++) {
+    ask(writer, "SHARD.TOGETHER p:", "+*");
+    for (int waits = 0; list->count == 0 || list->claims[0].end_slot < SLOT_COUNT; waits++) {
         assert_true(waits < 200);
         pass(50);
     }
@@ -254,14 +252,14 @@ static void reads_of_all_keys_see_each_once(void **state)
     hears(writer, reader.digest);
     read_during(&reader, (struct transfer_request){.end_slot = SLOT_COUNT});
     read_during(&reader, upper_half_without_third());
-    read_during(&reader, of_prefix(false, true));
+    begin(of_prefix(true));
+    ask_promptly(writer, "SHARD.TOGETHER p:", "+*");
     read_until_claimed(&reader, SLOT_COUNT);
     for (int i = 0; i < 6; i++)
         read_something(&reader);
-    read_during(&reader, of_prefix(true, false));
-    send_to(writer, "SHARD.APART p:");
+    begin(of_prefix(false));
+    ask_promptly(writer, "SHARD.APART p:", "+*");
     read_until_claimed(&reader, 0);
-    hears(writer, "+*");
     read_during(&reader, merger());
     for (int waits = 0; directory_at(3)->shard_count > 1; waits++) {
         assert_true(waits < 2000);
