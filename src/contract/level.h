@@ -54,6 +54,9 @@ enum {
     LEVEL_SESSION_OWNERS = 11,
     LEVEL_ROUTE_RESULTS = 11,
     LEVEL_TRANSFERS = 11,
+    LEVEL_WAITERS_ROOM = 11,       /* a blocked client gets any reply within its limit */
+    LEVEL_SUBSCRIPTIONS_GROW = 11, /* a subscription does not wait for a grant of memory */
+    LEVEL_SCRIPT_ADDRESSES = 11,   /* a script from a gateway carries its client's address */
     LEVEL_NEWEST = 11,
 };
 

@@ -2,7 +2,7 @@
  * changes nothing. */
 #include "base/test_seed.h"
 #include "service/kv/kv_families_test.h"
-#include "service/kv/kv_levels.h"
+#include "contract/level.h"
 #include "service/kv/kv_room.h"
 #include "service/kv/wait/kv_wait_test.h"
 

@@ -2,7 +2,7 @@
 #include "front/resp/core/front_internal.h"
 #include "front/resp/rights/rights_state.h"
 #include "node/capabilities.h"
-#include "service/kv/kv_levels.h"
+#include "contract/level.h"
 
 struct span connection_user(const struct connection *connection)
 {

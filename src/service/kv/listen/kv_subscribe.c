@@ -2,7 +2,7 @@
 #include "base/compare.h"
 #include "service/kv/kv_answer.h"
 #include "service/kv/kv_bound.h"
-#include "service/kv/kv_levels.h"
+#include "contract/level.h"
 #include "service/kv/kv_meter.h"
 #include "service/kv/listen/kv_listen.h"
 

@@ -6,7 +6,7 @@
 #include "base/panic.h"
 #include "service/directory/directory_keys.h"
 #include "service/kv/kv_answer.h"
-#include "service/kv/kv_levels.h"
+#include "contract/level.h"
 #include "service/kv/kv_room.h"
 #include "service/kv/lock/kv_lock.h"
 #include "service/kv/shard/kv_shard.h"
