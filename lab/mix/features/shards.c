@@ -1,20 +1,41 @@
-/* An operator makes the first shard, and then keeps splitting the shards that clients use. The balancer runs too. */
+/* An operator makes the first shard, and then keeps changing the shards that clients use. The balancer runs too.
+ *
+ * From LEVEL_TRANSFERS on it also merges them, and gathers and scatters a prefix. One run in four only splits, in the
+ * way of the levels below that. */
 #include "lab/mix/feature.h"
+#include "lab/world/sites/reshaping.h"
+
+static void split(struct node *node)
+{
+    const struct directory *directory = node_directory(node);
+    uint32_t slot = slot_of_key(key_name(draw(GROUPS)));
+    const struct directory_group *parent = directory_find_number(directory, directory_slot_owner(directory, slot));
+    char why[NODE_WHY_SIZE];
+    if (parent == NULL && mix_is_due(150))
+        (void)node_shard_split(node, 0, 0, MIX_UNHEARD, why);
+    else if (parent != NULL && directory->shard_count < MIX_SHARDS_MAX && mix_is_due(700))
+        (void)node_shard_split(node, parent->number, slot - draw(slot - parent->shard.first_slot + 1) / 2, MIX_UNHEARD,
+                               why);
+}
 
 static void act(struct mix *mix)
 {
+    static const char *const prefixes_of_tasks[] = {"once", "held", "m", NULL};
     struct process *process = &mix->world->processes[draw(mix->world->node_count)];
-    char why[NODE_WHY_SIZE];
     if (!process->up || mix->world->healed || !mix_has_room(mix))
         return;
     const struct directory *directory = node_directory(process->node);
-    uint32_t slot = slot_of_key(key_name(draw(GROUPS)));
-    const struct directory_group *parent = directory_find_number(directory, directory_slot_owner(directory, slot));
-    if (parent == NULL && mix_is_due(150))
-        (void)node_shard_split(process->node, 0, 0, MIX_UNHEARD, why);
-    else if (parent != NULL && directory->shard_count < MIX_SHARDS_MAX && mix_is_due(700))
-        (void)node_shard_split(process->node, parent->number, slot - draw(slot - parent->shard.first_slot + 1) / 2,
-                               MIX_UNHEARD, why);
+    uint32_t setting = mix_setting(mix, FEATURE_shards, 16);
+    const char *prefix = prefixes_of_tasks[setting / 4];
+    bool is_beginning = directory_may_own_slots(directory, 0);
+    if (!node_has_transfers(process->node) || (setting % 4 == 0 && directory->latest_transfer == 0))
+        split(process->node);
+    else if (mix_is_due(is_beginning ? 150 : 300))
+        reshape(process->node,
+                &(struct reshaping){.shards_max = MIX_SHARDS_MAX,
+                                    .prefixes = {prefix, prefix},
+                                    .merges = is_beginning && draw(2) == 0}, /* so `default` is soon empty */
+                MIX_UNHEARD);
 }
 
 static bool has_occurred(const struct mix *mix)

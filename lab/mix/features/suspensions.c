@@ -5,6 +5,7 @@
 #include "lab/mix/feature.h"
 #include "node/node_maxmemory.h"
 #include "node/node_suspended.h"
+#include "service/directory/directory_transfers.h"
 
 enum { VALUE_BYTES = 700 << 10, BEGINS_MS = 400, LOWERED_MS_MAX = 2500, MEMORY_FACTOR = 4 };
 
@@ -52,7 +53,7 @@ static void talk(struct mix *mix, struct line *line, uint32_t which)
     }
     if (run.line != NULL || run.has_value || is_left_out(mix) || mix->world->healed ||
         !(line_connects(line) || line_is_open(line)) ||
-        !directory_is_sharded(node_directory(line->site->process->node)))
+        directory_may_own_slots(node_directory(line->site->process->node), 0)) /* `default` cannot be suspended */
         return;
     run.line = line;
     line_say(line, "SETRANGE heavy %d x\n", VALUE_BYTES);
