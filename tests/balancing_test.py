@@ -312,6 +312,7 @@ def stalled(operator):
         operator.run("shard", "cancel")
         victim.resume()
         assert "cancelled" in command.communicate(timeout=PATIENCE_S)[0] and command.returncode == 1
+    assert operator.status()["min-shards"] > 1, "the balancer would finish the merge by itself"
     operator.run("shard", "merge", "--into", 1)
     assert len(operator.shards()) == 1
     check_keys(operator, written)

@@ -11,6 +11,7 @@ enum {
     REST_TIMES = 9,       /* a long round is followed by a rest of so many times its length */
     HELD_BYTES_MAX = 64 << 20,
     APART_MS_MIN = 100, /* between two rounds, whoever asks for them */
+    ABSENT_BYTES_MAX = 4 * DIRECTORY_GROUPS_MAX,
     STORED_SIZE = 52 + 8 * MARKER_MEMBERS_MAX,
     STORED_ABSENT = 1 << 8, /* in the phase: a u32 size and the list of absent shards follow what is held */
 };
@@ -46,6 +47,8 @@ static bool read_word(uint32_t level, const struct command *command, struct mark
     *(time == time_ms ? &out->hold_ms : &out->trial_ms) = time_ms;
     if (level >= LEVEL_ABSENT_SHARDS && argument_next(&rest, &bytes))
         out->absent = bytes;
+    if (out->absent.size > ABSENT_BYTES_MAX) /* only a node that lies sends that, and all would have to store it */
+        return false;
     return level >= LEVEL_DISTANCE ? time_ms <= MARKER_FAR_MS_MAX : time <= MARKER_HOLD_MS_MAX;
 }
 

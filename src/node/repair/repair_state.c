@@ -93,12 +93,28 @@ static void skip_calls(struct member *member, const struct directory *directory,
             member_speech_skip_calls(member, directory->groups[i].number, number);
 }
 
+/* Has the shard of a prefix taken keys of the shard's slots in between? */
+static bool has_lost_prefix(const struct kv_shard *before, const struct kv_shard *now)
+{
+    for (const struct prefix_claim *claim = now->claims.claims; claim < now->claims.claims + now->claims.count;
+         claim++) {
+        uint32_t first_kept = now->first_slot;
+        for (uint32_t i = 0; i < before->claims.count; i++)
+            if (key_prefix_equal(&before->claims.claims[i].prefix, &claim->prefix) &&
+                before->claims.claims[i].end_slot > first_kept)
+                first_kept = before->claims.claims[i].end_slot;
+        if (first_kept < claim->end_slot && first_kept < now->end_slot)
+            return true;
+    }
+    return false;
+}
+
 /* A transaction that is prepared here had ended before its keys left. */
 static void abort_transactions(struct kv *kv, const struct kv_shard *before)
 {
     const struct kv_shard *now = kv_shard_of(kv);
     tx_abort_open_parts(kv);
-    if (before->first_slot < now->first_slot || before->end_slot > now->end_slot)
+    if (before->first_slot < now->first_slot || before->end_slot > now->end_slot || has_lost_prefix(before, now))
         tx_abort_parts(kv);
 }
 

@@ -275,13 +275,28 @@ bool shard_apart(struct shard_request *request)
 
 /* ---- giving up ---- */
 
+/* A merge has lowered min-shards, so the balancer would otherwise finish it by itself. */
+static bool keep_present_shards(struct shard_request *request)
+{
+    const struct placement_cluster *cluster = &request->cluster;
+    uint32_t count = 0;
+    bool merges = false;
+    for (const struct placement_group *at = cluster->groups; at < cluster->groups + cluster->group_count; at++) {
+        count += placement_is_ordinary(at);
+        merges |= placement_is_ordinary(at) && is_merging(&cluster->goals, at);
+    }
+    return !merges || count <= cluster->goals.shards_min ||
+           shard_put_number(request, GOAL_SETTING, BALANCE_MIN_SHARDS, count);
+}
+
 /* The failure is for the commands that wait. */
 bool shard_cancel(struct shard_request *request)
 {
     static const char text[] = "the pending splits, merges and prefixes were cancelled";
     const struct directory *directory = node_directory(request->node);
-    return shard_delete_all(request, GOAL_CUT) && shard_delete_all(request, GOAL_JOIN) &&
-           shard_delete_all(request, GOAL_GATHER) && shard_delete_all(request, GOAL_SCATTER) &&
+    return keep_present_shards(request) && shard_delete_all(request, GOAL_CUT) &&
+           shard_delete_all(request, GOAL_JOIN) && shard_delete_all(request, GOAL_GATHER) &&
+           shard_delete_all(request, GOAL_SCATTER) &&
            (directory->transfer_count == 0 || shard_put(request, GOAL_STOP, directory->latest_transfer, "1", 1)) &&
            shard_put(request, GOAL_FAILURE, 0, text, sizeof text - 1);
 }

@@ -68,6 +68,8 @@ struct database_figures kv_shard_count_shown(const struct kv_call *call, uint32_
 struct database_figures kv_shard_count_keys(const struct kv *kv, uint32_t db);
 /* Makes SPLIT_SHED begin at the first database again, because keys have changed their database. */
 void kv_shard_shed_anew(struct kv *kv);
+/* The work of one SPLIT_SHED. */
+void kv_shard_shed_some(struct kv *kv);
 
 /* May no new part of a transaction begin, because a split waits for the prepared ones? */
 static inline bool kv_shard_is_closed(const struct kv *kv)

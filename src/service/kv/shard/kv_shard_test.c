@@ -6,6 +6,7 @@
 #include "service/kv/kv_exec.h"
 #include "service/kv/shard/kv_shard.h"
 #include "service/kv/shard/kv_shard_rules.h"
+#include "service/kv/transfer/transfer_settle.h"
 #include "service/kv/tx/tx_test.h"
 
 enum { MIDDLE = 8192, PARENT = 0, TWIN = 1, SIDES = 2 };
@@ -441,6 +442,40 @@ static void test_a_shard_that_no_split_has_made_binds_locks(void **state)
     kv_test_free(test);
 }
 
+static void settle(struct kv_test *test, uint32_t first_slot, uint32_t end_slot, uint64_t generation)
+{
+    kv_shard_settle(
+        test->kv,
+        &(struct kv_shard){.group = 1, .first_slot = first_slot, .end_slot = end_slot, .generation = generation});
+}
+
+static void test_slots_that_come_back_have_their_keys_only_before_the_heir_is_confirmed(void **state)
+{
+    (void)state;
+    for (int confirmed = 0; confirmed < 2; confirmed++) {
+        struct kv_test *test = start(PARENT);
+        split(test, 2, MIDDLE);
+        if (confirmed)
+            confirm(test);
+        settle(test, 0, SLOT_COUNT, 10);
+        expect(test, "GET a", confirmed ? "_|" : "$1|1|");
+        expect(test, "GET b", "$1|2|");
+        kv_test_free(test);
+    }
+}
+
+static void test_only_the_same_recovery_finds_the_keys_that_it_has_hidden(void **state)
+{
+    (void)state;
+    for (uint64_t later = 0; later < 2; later++) {
+        struct kv_test *test = start(PARENT);
+        settle(test, 0, MIDDLE, 10);
+        settle(test, MIDDLE, SLOT_COUNT, 10 + later);
+        expect(test, "GET a", later ? "_|" : "$1|1|");
+        kv_test_free(test);
+    }
+}
+
 static void test_a_script_that_strays_is_undone(void **state)
 {
     (void)state;
@@ -490,6 +525,8 @@ int main(void)
         cmocka_unit_test(test_tokens_go_on_rising),
         cmocka_unit_test(test_time_does_not_go_back),
         cmocka_unit_test(test_a_watch_from_before_fails_its_exec),
+        cmocka_unit_test(test_slots_that_come_back_have_their_keys_only_before_the_heir_is_confirmed),
+        cmocka_unit_test(test_only_the_same_recovery_finds_the_keys_that_it_has_hidden),
         cmocka_unit_test(test_a_script_that_strays_is_undone),
         cmocka_unit_test(test_a_script_cannot_ask_a_shard_about_the_cluster),
     };

@@ -48,24 +48,28 @@ void kv_shard_shed_anew(struct kv *kv)
     kv_shard_store(kv);
 }
 
+void kv_shard_shed_some(struct kv *kv)
+{
+    struct kv_shard *shard = &kv->shard;
+    uint8_t wanted = kv->telling.wanted;
+    uint32_t left = PIECE_KEYS;
+    kv->telling.wanted = 0;
+    while (shard->shed_db < KV_DATABASES && shed_database(kv, &left)) {
+        shard->shed_db++;
+        shard->shed_position = 0;
+    }
+    kv->telling.wanted = wanted;
+    shard->sheds = shard->shed_db < KV_DATABASES;
+    if (!shard->sheds)
+        kv_leases_shed(kv);
+    kv_shard_store(kv);
+}
+
 void kv_split_shed(struct kv_call *call)
 {
-    struct kv *kv = call->kv;
-    struct kv_shard *shard = &kv->shard;
-    if (shard->sheds && shard->split.phase != SPLIT_DIVIDED && !call->nested) {
-        uint8_t wanted = kv->telling.wanted;
-        uint32_t left = PIECE_KEYS;
-        kv->telling.wanted = 0;
-        while (shard->shed_db < KV_DATABASES && shed_database(kv, &left)) {
-            shard->shed_db++;
-            shard->shed_position = 0;
-        }
-        kv->telling.wanted = wanted;
-        shard->sheds = shard->shed_db < KV_DATABASES;
-        if (!shard->sheds)
-            kv_leases_shed(kv);
-        kv_shard_store(kv);
-    }
+    const struct kv_shard *shard = &call->kv->shard;
+    if (shard->sheds && shard->split.phase != SPLIT_DIVIDED && !call->nested)
+        kv_shard_shed_some(call->kv);
     kv_call_ok(call);
 }
 

@@ -17,6 +17,14 @@ static void abandon_slice(struct kv *kv)
     kv_row_clear(kv, TRANSFER_REST);
 }
 
+/* The same holds for the keys that the shard was dropping after a split or an earlier recovery. But a parent keeps all
+ * keys of an heir that is not confirmed, and a state that has this generation already is given to its next shard. */
+static void finish_shedding(struct kv *kv, uint64_t generation)
+{
+    while (kv->shard.sheds && kv->shard.split.phase != SPLIT_DIVIDED && kv->shard.generation != generation)
+        kv_shard_shed_some(kv);
+}
+
 static void take_claims(struct kv *kv, const struct prefix_claims *claims)
 {
     kv_row_clear(kv, TRANSFER_CLAIMS);
@@ -39,6 +47,7 @@ void kv_shard_settle(struct kv *kv, const struct kv_shard *wanted)
 {
     struct kv_shard *shard = &kv->shard;
     abandon_slice(kv);
+    finish_shedding(kv, wanted->generation);
     const struct kv_shard before = *shard;
     shard->group = wanted->group;
     shard->has_range = true;

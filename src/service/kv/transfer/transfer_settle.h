@@ -5,8 +5,9 @@
 #include "service/kv/shard/kv_shard_state.h"
 
 /* Takes the group, the slots, the prefix, the claims, the generation and transfer.number from `wanted`, and ends any
- * split or transfer. The leftovers of a slice are dropped, but a sealed slice stays. Keys that the shard no longer owns
- * are hidden, and are dropped once it runs. So one state can be given to several shards in turn. */
+ * split or transfer. What the shard was dropping is dropped at once, but a sealed slice stays. Keys that the shard no
+ * longer owns are hidden, and are dropped once it runs. So one state can be given to several shards in turn, all with
+ * the same generation. That must be higher than the state's own. No checkpoint may be running. */
 void kv_shard_settle(struct kv *kv, const struct kv_shard *wanted);
 /* Follows kv_shard_settle if the directory still lists that transfer: the shard has ended it at that edge. Unless
  * `handed_attempt` is 0, it has still to tell the receiver that the slice of that attempt is decided. */
