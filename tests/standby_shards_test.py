@@ -5,6 +5,7 @@ import os
 import subprocess
 import tarfile
 import tempfile
+import threading
 
 from support.cluster import Cluster, Node
 from support.ports import free_ports
@@ -77,9 +78,11 @@ def recover(cluster, name, site, *options, former="1,2,3"):
     return done.returncode, done.stdout, data
 
 
-def values_in(cluster, data):
+def values_in(cluster, data, key_count=None):
     node = Promoted(cluster, data)
     values = until("the keys", lambda: (reply := ask(node.port, "MGET", *KEYS)) and isinstance(reply, list) and reply)
+    if key_count is not None:
+        assert (count := ask(node.port, "DBSIZE")) == key_count + 1, count  # with the key `serves`
     node.kill()
     return values
 
@@ -144,6 +147,38 @@ def check_promotion_without_a_shard(cluster, site):
     assert values_in(cluster, data) == ["2" if key in lost else "3" for key in KEYS]
 
 
+def check_promotion_while_keys_move(cluster):
+    """All nodes die while shards are split and merged, and a client writes all keys in one transaction."""
+    first, ballast, written, ends = cluster.nodes[0], 3000, [0], threading.Event()
+    assert run(first, "shard", "set", "copies", "1")[0] == 0
+    site = [Replica(cluster, number, "--site", "east") for number in (4, 5, 6)]
+    assert Client(first.port)(*(f"SETRANGE ballast{number} 3000 x" for number in range(ballast))) == [3001] * ballast
+
+    write_all(first, 0)
+    key_count = ask(first.port, "DBSIZE")
+
+    def write():
+        while not ends.wait(0.02):
+            if ask(first.port, "MSET", *(word for key in KEYS for word in (key, str(written[0] + 1)))) == "OK":
+                written[0] += 1
+
+    threading.Thread(target=write, daemon=True).start()
+    for verb, count in ("split", "6"), ("merge", "3"):
+        status, text = run(first, "shard", verb, "--into", count)
+        assert status == 0, text
+        await_shares(first, site)
+    certain = written[0]
+    await_later_round(first, site)
+    assert not str(ask(first.port, "SHARD.SPLIT", "INTO", "12")).startswith("-")
+    until("some keys have moved", lambda: len(shards(first)) > 6)
+    cluster.end()
+    ends.set()
+    status, text, data = recover(cluster, "promoted", site, "--promote")
+    assert status == 0, text
+    values = values_in(cluster, data, key_count)
+    assert len(set(values)) == 1 and 0 < certain <= int(values[0]) <= written[0] + 1, (values, certain, written)
+
+
 def check_site_from_level_10(folder):
     """Its replicas keep all shards when the level rises, until they are recorded again."""
     with tarfile.open(os.path.join(SOURCE, "tests", "stored", "format-10.tar.xz")) as archive:
@@ -188,6 +223,8 @@ def main():
     make_nodes_patient()
     with tempfile.TemporaryDirectory() as folder, Cluster(folder, "raft") as cluster:
         check_promotion_without_a_shard(cluster, check_shares(cluster))
+    with tempfile.TemporaryDirectory() as folder, Cluster(folder, "raft") as cluster:
+        check_promotion_while_keys_move(cluster)
     with tempfile.TemporaryDirectory() as folder:
         check_site_from_level_10(folder)
 
