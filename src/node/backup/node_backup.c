@@ -5,6 +5,7 @@
 #include "node/backup/marker_internal.h"
 #include "node/backup/standby_point.h"
 #include "node/node_members.h"
+#include "service/kv/shard/kv_shard_state.h"
 #include "storage/checkpoint_point.h"
 
 static struct member *whole_copy(const struct node *node, uint32_t group)
@@ -19,7 +20,8 @@ int node_backup_offer(struct node *node, uint32_t group, struct backup_offer *ou
     struct roster roster;
     if (member == NULL)
         return ERROR_NOT_FOUND;
-    if (!protocol_is_consensus(member->protocol) || !node_roster(node, member->spec->is_shard ? 0 : group, &roster))
+    bool begins_as_first = member->spec->is_shard && !spec_begins_empty(member->spec);
+    if (!protocol_is_consensus(member->protocol) || !node_roster(node, begins_as_first ? 0 : group, &roster))
         return ERROR_INVALID;
     const struct group_spec *spec = member->spec;
     *out = (struct backup_offer){.origin = {.cluster = node->identity.cluster,

@@ -11,6 +11,7 @@
 #include "node/backup/former.h"
 #include "node/backup/marker_internal.h"
 #include "node/directory/directory.h"
+#include "node/kernel/node_first_level.h"
 #include "node/kernel/node_parts.h"
 #include "node/kernel/node_start.h"
 #include "node/succession/succession.h"
@@ -72,7 +73,7 @@ static bool make_learner(struct revival *revival)
     directory_init(&node->directory, node->heap);
     if (!node_parts_make(node) || !member_make(node, revival->member, &revival->spec, 0))
         return false;
-    revival->member->sessions.level = node->identity.birth_level;
+    revival->member->sessions.level = member_first_level(revival->member);
     revival->member->has_stream = false;
     return true;
 }

@@ -12,6 +12,7 @@
 #include "base/hash.h"
 #include "base/panic.h"
 #include "node/gateway/gateway.h"
+#include "node/kernel/node_first_level.h"
 #include "node/kernel/node_parts.h"
 #include "node/succession/succession.h"
 #include "node/node_shards.h"
@@ -94,9 +95,7 @@ struct member *node_host_group(struct node *node, const struct directory_group *
         return NULL;
     }
     home->member.home = home;
-    home->member.sessions.level = node->identity.birth_level;
-    if (spec_begins_empty(&home->spec) && node->identity.birth_level < LEVEL_TRANSFERS)
-        home->member.sessions.level = LEVEL_TRANSFERS;
+    home->member.sessions.level = member_first_level(&home->member);
     insert(node, &home->member);
     if (node->observer.succeeded != NULL && member_has_core(&home->member))
         node->observer.succeeded(node->observer.context, group->number, home->member.spec);

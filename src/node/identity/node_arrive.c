@@ -20,6 +20,7 @@
 #include "contract/text.h"
 #include "node/identity/identity_internal.h"
 #include "node/identity/identity_rules.h"
+#include "node/kernel/node_first_level.h"
 #include "node/node_arrival.h"
 
 enum { AGAIN_MS = 100, LIFE_SIZE = 12 };
@@ -102,7 +103,7 @@ static void start_as(struct node *node, enum start_kind kind)
             member->start.kind = kind;
         member->start.incarnation = node->incarnation;
         if (member->state_index == 0)
-            member->sessions.level = node->identity.birth_level;
+            member->sessions.level = member_first_level(member);
         member->touched = true;
     }
     node_lives_announce(node);

@@ -9,6 +9,7 @@
 #include <stdio.h>
 
 #include "node/identity/identity_internal.h"
+#include "node/kernel/node_first_level.h"
 
 static uint32_t lowest_checkpoint_level(const struct opening *opening)
 {
@@ -27,7 +28,7 @@ static void begin_at(struct opening *opening, uint32_t level)
     opening->identity.birth_level = node->identity.birth_level = level;
     for (uint32_t i = 0; i < node->member_count; i++)
         if (!opening->restoring[i].has_state)
-            node->members[i]->sessions.level = level;
+            node->members[i]->sessions.level = member_first_level(node->members[i]);
 }
 
 static bool has_data(const struct opening *opening)
