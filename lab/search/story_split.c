@@ -23,9 +23,9 @@ enum { RULE_OWNER = 1, RULE_CHANGES, RULE_CLOSED };
 struct split_story {
     struct story story;
     bool filled;
-    uint32_t asked; /* increments, the first one included */
-    uint32_t allowed; /* so many may be asked */
-    long counted;   /* by the last answer */
+    uint32_t asked;     /* increments, the first one included */
+    uint32_t allowed;   /* so many may be asked */
+    long counted;       /* by the last answer */
     uint32_t change;    /* the latest that the operator has asked for, */
     uint64_t change_ms; /* and when */
 };

@@ -18,7 +18,7 @@ struct group_figures {
     uint16_t slots;     /* that the shard owned when these were measured; below LEVEL_TRANSFERS, the end of them */
     enum placement_trouble trouble; /* of the transfer in which it gives */
     bool sheds;                     /* `bytes` still counts keys that it has given away */
-    bool lags;          /* a member lacks commands that were committed over a second ago, or does not vote yet */
+    bool lags; /* a member lacks commands that were committed over a second ago, or does not vote yet */
     bool has_busy_slot, held_back; /* as in placement_group */
 };
 

@@ -110,14 +110,14 @@ struct placement_group {
     struct placement_members copied;    /* the nodes of a promoted site that have a copy already */
     uint32_t leader;                    /* 0: none; it is the planned one during a reconfiguration */
     struct placement_transfer transfer; /* in which it takes part */
-    bool has_prefix; /* it is a shard for the keys with one prefix, and has them all if it owns all slots */
-    bool scatters;   /* those keys are to return to the ordinary shards */
-    bool calm;       /* for long it has had no transfer, and no more than placement_quiet_load */
-    bool held_back;  /* a transfer of it has lately ended early, so it neither splits nor merges by itself */
-    bool splitting;  /* without a transfer */
-    bool sheds;      /* it has just given slots away, and its bytes and load still include theirs */
-    bool fresh;  /* its leader is so new that it should stay for now */
-    bool pinned; /* the operator has placed it, so it is not moved for the sake of evenness */
+    bool has_prefix;    /* it is a shard for the keys with one prefix, and has them all if it owns all slots */
+    bool scatters;      /* those keys are to return to the ordinary shards */
+    bool calm;          /* for long it has had no transfer, and no more than placement_quiet_load */
+    bool held_back;     /* a transfer of it has lately ended early, so it neither splits nor merges by itself */
+    bool splitting;     /* without a transfer */
+    bool sheds;         /* it has just given slots away, and its bytes and load still include theirs */
+    bool fresh;         /* its leader is so new that it should stay for now */
+    bool pinned;        /* the operator has placed it, so it is not moved for the sake of evenness */
     bool has_busy_slot; /* most of its load is on one slot, as with one busy key, so a split would not spread it */
     uint64_t bytes;
     uint64_t load; /* commands per second, averaged over several seconds */
@@ -232,7 +232,7 @@ struct placement_step {
     enum placement_reason reason;
     uint32_t group, slot, end_slot, receiver, leader;
     bool of_prefix; /* the transfer moves only the keys with a prefix */
-    uint32_t node; /* that the reason is about, or 0 */
+    uint32_t node;  /* that the reason is about, or 0 */
     struct placement_members members;
 };
 

@@ -57,7 +57,7 @@ struct work {
     uint64_t total_load;
     uint32_t moves_left, quick_left, groups_left, transfer_count;
     bool awaits_prefix; /* no further transfer may begin */
-    bool unsettled; /* shards are still to be split or to lose copies, so the weights say little */
+    bool unsettled;     /* shards are still to be split or to lose copies, so the weights say little */
     struct placement_step *steps;
     uint32_t step_count;
 };

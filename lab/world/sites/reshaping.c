@@ -50,8 +50,9 @@ static bool draw_for_prefix(const struct directory *directory, struct span prefi
     if (directory_may_own_slots(directory, 0) || (!is_on_its_way && draw(4) != 0))
         return false;
     bool scatters = end_slot == SLOT_COUNT ||
-                    (is_on_its_way && directory_shard_of(directory, listed_owner(directory, end_slot))->transfer >
-                                          directory_shard_of(directory, listed_owner(directory, end_slot - 1))->transfer);
+                    (is_on_its_way &&
+                     directory_shard_of(directory, listed_owner(directory, end_slot))->transfer >
+                         directory_shard_of(directory, listed_owner(directory, end_slot - 1))->transfer);
     uint32_t ordinary = listed_owner(directory, scatters ? end_slot - 1 : end_slot);
     const struct directory_shard *shard = directory_shard_of(directory, ordinary);
     out->prefix = prefix;

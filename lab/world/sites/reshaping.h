@@ -6,7 +6,7 @@
 
 struct reshaping {
     uint32_t shards_max;
-    uint32_t node_count; /* a new shard gets three of the nodes from 1 up to this; 0: the giver's members */
+    uint32_t node_count;     /* a new shard gets three of the nodes from 1 up to this; 0: the giver's members */
     const char *prefixes[2]; /* that are sometimes gathered and scattered; NULL: none */
     const char *key;         /* that clients use; NULL: one of those of programs.h */
     bool merges;             /* it asks only for merges, of any shards */

@@ -55,9 +55,9 @@ enum marker_kind { MARKER_BEGIN, MARKER_READY, MARKER_END, MARKER_NUDGE };
 struct marker_word {
     enum marker_kind kind;
     uint64_t round;
-    uint32_t hold_ms;  /* BEGIN; 0: a trial */
-    uint32_t group;    /* READY */
-    uint32_t trial_ms; /* BEGIN of a trial, as in struct marker */
+    uint32_t hold_ms;   /* BEGIN; 0: a trial */
+    uint32_t group;     /* READY */
+    uint32_t trial_ms;  /* BEGIN of a trial, as in struct marker */
     struct span absent; /* BEGIN in the first group (marker_lists); it is a second argument, unless it is empty */
 };
 

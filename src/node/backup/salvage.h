@@ -14,7 +14,7 @@ struct salvaged_copy {
     struct log_tail tail;
     uint64_t generation; /* of a shard or the first group, */
     uint32_t kept_end;   /* and as of kv_shard_kept_end */
-    struct node *node; /* that has it */
+    struct node *node;   /* that has it */
     const char *source;
     bool may_be_left; /* the file "groups" is lost, and the inventory or the copy suggests that the node had left */
 };

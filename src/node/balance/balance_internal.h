@@ -70,7 +70,7 @@ struct watch {
     int64_t held_back_ns;               /* until then */
     struct placement_transfer transfer; /* in which it was last seen to give, with the last trouble */
     struct key_prefix prefix;           /* of that transfer */
-    uint32_t slot_ops, slot_load; /* the part of the figures `ops` and `load` that falls on one slot */
+    uint32_t slot_ops, slot_load;       /* the part of the figures `ops` and `load` that falls on one slot */
 };
 
 struct balance {
@@ -80,8 +80,8 @@ struct balance {
     uint32_t sent_digest; /* of the last table, without its sizes and loads */
     int64_t cramped_ns;   /* rises while the log has little room, and falls while it has enough again */
     bool disk_is_full;
-    uint64_t planned_for; /* a sum over the inputs of placement when it last found nothing to do */
-    uint64_t goals_end;   /* the number behind this node's last change of the goals, or of a learner */
+    uint64_t planned_for;   /* a sum over the inputs of placement when it last found nothing to do */
+    uint64_t goals_end;     /* the number behind this node's last change of the goals, or of a learner */
     uint64_t transfers_end; /* the same behind its last request for a transfer */
     /* The table, in ascending order. */
     uint32_t digest, node_count, node_capacity, group_count, group_capacity;

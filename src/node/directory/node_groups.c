@@ -48,7 +48,8 @@ bool node_copy_directory_version(const struct node *node, uint64_t index, uint64
 /* A node that lost its disk learns here up to where it may have promised something. */
 static uint64_t bound_of_promises(const struct node *node)
 {
-    if (node->first_from != FIRST_FROM_UNKNOWN) return node->first_from;
+    if (node->first_from != FIRST_FROM_UNKNOWN)
+        return node->first_from;
     if (node_entered_index(node) != 0)
         return node_entered_index(node);
     const struct member *first = node->members[0];
@@ -190,7 +191,8 @@ static void node_groups_turn(struct node *node)
     node_suspend_turn(node);
     if (node->failed)
         return;
-    if (node_learns_directory(node)) follow_heard(node);
+    if (node_learns_directory(node))
+        follow_heard(node);
     if (!node_has_directory(node)) {
         if (node_known_note_ns(node) <= node->now_ns && node_groups_note(node, node->first_from) != OK)
             node_known_note_later(node, node->now_ns + RETRY_S * NS_PER_S);

@@ -186,7 +186,8 @@ bool member_make(struct node *node, struct member *member, const struct group_sp
     member->instance.spec = *spec;
     member->has_stream = protocol_is_consensus(member->protocol);
     member->seed = seed;
-    bool learns = member->has_stream && ((spec->is_shard && !spec_begins_empty(spec)) || spec_member_place(spec, spec->self) < 0);
+    bool learns = member->has_stream &&
+                  ((spec->is_shard && !spec_begins_empty(spec)) || spec_member_place(spec, spec->self) < 0);
     if (!make_memory(node, member) || (!learns && !member_core_make(member))) {
         member_free(member);
         return false;

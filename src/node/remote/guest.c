@@ -246,7 +246,8 @@ void guests_expect(struct member *member)
     if (member->start.kind != START_FIRST || !replica_is_newborn(member))
         return;
     struct guest *expected = guest_of(member, GUEST_EXPECTED, UINT64_MAX);
-    bool inherits = directory_is_shard(listed) && listed->shard.parent != 0 && listed->shard.parent != SHARD_NO_PARENT; /* so its monitors are guests already */
+    bool inherits = directory_is_shard(listed) && listed->shard.parent != 0 &&
+                    listed->shard.parent != SHARD_NO_PARENT; /* so its monitors are guests already */
     if (expected != NULL)
         take_wants(expected, WANTS_MESSAGES | (inherits ? 0 : WANTS_COMMANDS));
 }

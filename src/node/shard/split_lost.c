@@ -97,7 +97,8 @@ bool twin_may_differ(const struct member *twin)
 
 uint32_t member_lacks_slots_to(const struct member *member)
 {
-    if (!member->spec->is_shard || member->node->directory.latest_transfer != 0 || !member_began_alone(member) || !node_is_alone(member->node))
+    if (!member->spec->is_shard || member->node->directory.latest_transfer != 0 || !member_began_alone(member) ||
+        !node_is_alone(member->node))
         return 0;
     const struct directory_group *listed = directory_find_number(&member->node->directory, member->spec->group);
     return listed != NULL && splitting_of(member)->shard->end_slot < listed->shard.end_slot ? listed->shard.end_slot

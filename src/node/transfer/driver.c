@@ -23,8 +23,8 @@ bool transfer_say(struct node *node, uint32_t group, uint16_t op, const struct t
 void driver_fail(struct driver *driver, struct span why)
 {
     if (!driver->has_failed) /* the pieces behind a refused one fail too, and say less */
-        snprintf(driver->trouble, sizeof driver->trouble, "%.*s", (int)(why.size < TROUBLE_SIZE ? why.size : TROUBLE_SIZE),
-                 (const char *)why.data);
+        snprintf(driver->trouble, sizeof driver->trouble, "%.*s",
+                 (int)(why.size < TROUBLE_SIZE ? why.size : TROUBLE_SIZE), (const char *)why.data);
     driver->has_failed = true;
 }
 

@@ -388,8 +388,7 @@ static bool has_lost_attempt(const struct drive *drive)
     if (driver->stage < DRIVER_SAID_RESERVE || driver->stage > DRIVER_SAID_SEAL ||
         rule_is_off(drive->member->spec, TRANSFER_ATTEMPT_UNCHECKED))
         return false;
-    bool has_closed = driver->stage > DRIVER_SAID_CLOSE ||
-                      (driver->stage == DRIVER_SAID_CLOSE && driver->awaited == 0);
+    bool has_closed = driver->stage > DRIVER_SAID_CLOSE || (driver->stage == DRIVER_SAID_CLOSE && driver->awaited == 0);
     return drive->state->attempt != driver->slice.attempt ||
            (drive->state->phase != SLICE_CLOSED && (has_closed || drive->state->phase != SLICE_COPYING));
 }
@@ -400,7 +399,12 @@ void driver_go_on(struct member *member, struct driver *driver)
     struct kv *kv = kv_groups_keyspace(member->service, member->service_self);
     const struct kv_shard *shard = kv_shard_of(kv);
     bool ends_own = is_unlisted(&node->directory, &shard->transfer);
-    const struct drive drive = {node, member, driver, kv, shard, &shard->transfer,
+    const struct drive drive = {node,
+                                member,
+                                driver,
+                                kv,
+                                shard,
+                                &shard->transfer,
                                 ends_own ? NULL : transfer_given_by(&node->directory, driver->group)};
     take_up(&drive, ends_own ? shard->transfer.number : drive.listed != NULL ? drive.listed->number : NO_TRANSFER);
     if (ends_own && driver->stage != DRIVER_LOOKS) /* a later leader has ended the transfer */

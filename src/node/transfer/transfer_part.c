@@ -68,8 +68,9 @@ bool node_transfer_begin(struct node *node, const struct transfer_request *reque
 
 bool node_transfer_stop(struct node *node, uint32_t number, uint64_t cookie)
 {
-    return transfer_say(node, 0, OP_TRANSFER_LIST, &(struct transfer_words){.number = number, .verb = TRANSFER_VERB_STOP},
-                        (struct span){0}, cookie);
+    return transfer_say(node, 0, OP_TRANSFER_LIST,
+                        &(struct transfer_words){.number = number, .verb = TRANSFER_VERB_STOP}, (struct span){0},
+                        cookie);
 }
 
 const char *node_transfer_trouble(const struct node *node, uint32_t number)
@@ -158,7 +159,8 @@ static int64_t idle_until_ns(const struct node *node)
 
 static void made(struct node *node)
 {
-    node->doors[TRANSFER_DOOR] = (struct node_door){.context = node, .number = TRANSFER_DOOR, .answer = driver_hear_answer};
+    node->doors[TRANSFER_DOOR] =
+        (struct node_door){.context = node, .number = TRANSFER_DOOR, .answer = driver_hear_answer};
 }
 
 static void look_again(struct member *member)

@@ -137,8 +137,8 @@ static size_t trailer_size(const struct directory *directory)
 
 size_t directory_size(const struct directory *directory)
 {
-    return trailer_size(directory) + HEAD_SIZE + (size_t)directory->count * GROUP_SIZE + (size_t)directory->client_count * CLIENT_SIZE +
-           (size_t)directory->settings_count * SETTINGS_ENTRY_SIZE;
+    return trailer_size(directory) + HEAD_SIZE + (size_t)directory->count * GROUP_SIZE +
+           (size_t)directory->client_count * CLIENT_SIZE + (size_t)directory->settings_count * SETTINGS_ENTRY_SIZE;
 }
 
 static uint32_t format_of(const struct directory *directory)
@@ -321,7 +321,8 @@ static bool decode_head(struct span bytes, struct directory *out)
 bool directory_decode(struct span bytes, struct directory *out)
 {
     directory_free(out);
-    bool good = decode_head(bytes, out) && directory_reserve(out, out->count) && decode_groups(bytes.data + HEAD_SIZE, out);
+    bool good = decode_head(bytes, out) && directory_reserve(out, out->count) &&
+                decode_groups(bytes.data + HEAD_SIZE, out);
     size_t trailer_at = good ? bytes.size - trailer_size(out) : 0;
     good = good && (out->latest_transfer == 0 || decode_trailer(bytes.data + trailer_at, out)) &&
            directory_index_slots(out) && load_u32(bytes.data + 16) == format_of(out) &&

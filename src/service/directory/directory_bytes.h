@@ -16,8 +16,8 @@ void directory_order(struct directory *directory, uint32_t place);
 void directory_nest(struct directory *directory);
 /* Makes room for the table of the slots' owners. False when the heap is full. */
 bool directory_reserve_slots(struct directory *directory);
-/* Fills that table and the claims, and counts the shards. False when the heap is full, or the listed ranges do not add up
- * to all slots. */
+/* Fills that table and the claims, and counts the shards. False when the heap is full, or the listed ranges do not add
+ * up to all slots. */
 bool directory_index_slots(struct directory *directory);
 /* Enters what has moved so far into both. */
 void directory_route_transfer(struct directory *directory, const struct directory_transfer *transfer);

@@ -27,8 +27,8 @@ static bool add_claim(struct directory *directory, const struct directory_group 
     if (directory->claims.count == KEY_PREFIXES_MAX)
         return false;
     directory->claim_owners[directory->claims.count] = owner->number;
-    directory->claims.claims[directory->claims.count++] =
-        (struct prefix_claim){owner->shard.prefix, (uint16_t)owner->shard.end_slot};
+    directory->claims.claims[directory->claims.count++] = (struct prefix_claim){owner->shard.prefix,
+                                                                                (uint16_t)owner->shard.end_slot};
     return true;
 }
 

@@ -1,8 +1,8 @@
 /* Shards in the directory of groups: which group owns a slot, and the two changes that a split makes.
  *
  * A shard is a group that owns one range of Redis Cluster's slots. From LEVEL_TRANSFERS on, the ranges change by
- * transfers (directory_transfers.h). Below it, the first split gives all slots of `default` to one shard, and each later
- * one gives the upper part of a shard's range to a new shard, its *heir*.
+ * transfers (directory_transfers.h). Below it, the first split gives all slots of `default` to one shard, and each
+ * later one gives the upper part of a shard's range to a new shard, its *heir*.
  *
  * The table is only a hint. Each shard has its range in its own state, and refuses other keys (service/kv/shard/). */
 #ifndef LOCKSTEP_SERVICE_DIRECTORY_DIRECTORY_SHARDS_H
@@ -30,7 +30,8 @@ static inline uint32_t directory_slot_owner(const struct directory *directory, u
     return directory->sharded ? directory->slot_owners[slot] : 0;
 }
 
-/* The shard that has the key, unless a group with a prefix has it. With a single range the slot need not be computed. */
+/* The shard that has the key, unless a group with a prefix has it. With a single range the slot need not be computed.
+ */
 static inline uint32_t directory_range_owner(const struct directory *directory, struct span key)
 {
     if (!directory->sharded)

@@ -77,7 +77,8 @@ static const char *check_new_prefix(const struct directory *directory, const str
 static const char *check_prefix(const struct directory *directory, struct directory_transfer *transfer,
                                 const struct directory_shard *giver, const struct directory_shard *receiver)
 {
-    static const char out_of_order[] = "ERR the keys of a prefix move in the order of their slots, to or from its shard";
+    static const char out_of_order[] =
+        "ERR the keys of a prefix move in the order of their slots, to or from its shard";
     if (has_slots(&directory->first) || directory->transfer_count > 0)
         return "TRYAGAIN other keys are moving between shards; wait until that has ended";
     transfer->downward = giver->prefix.size > 0;
@@ -132,7 +133,8 @@ const char *directory_check_transfer(const struct directory *directory, struct d
         return "TRYAGAIN the group is giving or receiving keys already; wait until that has ended";
     if (transfer->giver == 0 && !has_slots(giver))
         return "ERR the group default has given its slots to shards; split one of those";
-    if (giver == NULL || !has_slots(giver) || (transfer->receiver != 0 && (receiver == NULL || receiver == giver || !has_slots(receiver))))
+    if (giver == NULL || !has_slots(giver) ||
+        (transfer->receiver != 0 && (receiver == NULL || receiver == giver || !has_slots(receiver))))
         return "ERR there is no such shard; SHARD.LIST names those that there are";
     if (transfer->first_slot >= transfer->end_slot)
         return "ERR a transfer must move at least one slot";
@@ -181,7 +183,8 @@ int directory_begin_transfer(struct directory *directory, struct directory_trans
     transfer->edge = transfer->downward ? transfer->end_slot : transfer->first_slot;
     directory->transfers[directory->transfer_count++] = *transfer;
     directory->latest_transfer = transfer->number;
-    shard_of(directory, transfer->giver)->transfer = shard_of(directory, transfer->receiver)->transfer = transfer->number;
+    shard_of(directory, transfer->giver)->transfer = shard_of(directory, transfer->receiver)->transfer =
+        transfer->number;
     (void)directory_index_slots(directory);
     return OK;
 }
@@ -219,7 +222,8 @@ void directory_end_transfer(struct directory *directory, uint32_t number, uint32
         return;
     move_slots(shard_of(directory, transfer->giver), shard_of(directory, transfer->receiver), transfer, edge);
     directory->transfer_count--;
-    memmove(transfer, transfer + 1, (size_t)(directory->transfers + directory->transfer_count - transfer) * sizeof *transfer);
+    memmove(transfer, transfer + 1,
+            (size_t)(directory->transfers + directory->transfer_count - transfer) * sizeof *transfer);
     directory->version++;
     (void)directory_index_slots(directory);
 }

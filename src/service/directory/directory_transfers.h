@@ -1,8 +1,8 @@
 /* Transfers in the directory of groups (service/kv/transfer/transfer.h has their steps).
  *
- * A transfer is listed before it begins, and the listed ranges change only when it has ended. A shard is in one transfer
- * at a time. A new shard is listed with its first transfer, and has no slots until that ends. A shard that is left
- * without slots stays listed for a moment, and is then dropped.
+ * A transfer is listed before it begins, and the listed ranges change only when it has ended. A shard is in one
+ * transfer at a time. A new shard is listed with its first transfer, and has no slots until that ends. A shard that is
+ * left without slots stays listed for a moment, and is then dropped.
  *
  * The keys of a prefix are gathered by one transfer from each ordinary shard, in the order of their slots, and are
  * scattered in the opposite order. No other transfer may begin until all of them have moved. */
@@ -18,7 +18,8 @@ const struct directory_transfer *directory_transfer_of(const struct directory *d
 /* The listed slots, prefix and latest transfer of a shard, or of `default` (0). NULL for any other group. */
 const struct directory_shard *directory_shard_of(const struct directory *directory, uint32_t group);
 /* The shard that has keys of that prefix, or is getting some. NULL: there is none. */
-const struct directory_group *directory_prefix_shard(const struct directory *directory, const struct key_prefix *prefix);
+const struct directory_group *directory_prefix_shard(const struct directory *directory,
+                                                     const struct key_prefix *prefix);
 
 /* The shard, or `default`, for which that slot of the ordinary keys is listed. Unlike directory_slot_owner, this is the
  * same at all nodes that have the same version, however far they know a transfer to have come. */

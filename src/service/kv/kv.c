@@ -415,7 +415,8 @@ static uint64_t kv_item_count(const void *self)
     const struct kv *kv = self;
     uint64_t count = 0;
     for (uint32_t db = 0; db < KV_DATABASES; db++)
-        count += kv_shard_has_hidden_keys(&kv->shard) ? kv_shard_count_keys(kv, db).keys : kv->databases[db]->table->count;
+        count += kv_shard_has_hidden_keys(&kv->shard) ? kv_shard_count_keys(kv, db).keys
+                                                      : kv->databases[db]->table->count;
     return count;
 }
 

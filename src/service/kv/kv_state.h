@@ -215,7 +215,7 @@ struct kv {
     struct kv_tx tx;
     struct kv_shard shard;
     struct outflow *outflow; /* NULL, except at the leader of a giver (transfer/transfer_outflow.h) */
-    int64_t lease_due_ns; /* when the first lease is due (lock/kv_lease.h), or SERVICE_NO_TICK */
+    int64_t lease_due_ns;    /* when the first lease is due (lock/kv_lease.h), or SERVICE_NO_TICK */
 
     /* No part of the state: digest and checkpoints leave them out. */
     struct service_figures figures;

@@ -11,11 +11,11 @@
 
 struct errand_part {
     uint32_t group, sequence;
-    bool reached;                        /* the service itself has answered */
-    struct buffer answer;                /* one RESP3 value */
-    struct buffer kept;                  /* by one step for the next */
-    struct buffer command;               /* in the place of the errand's, unless empty */
-    bool settled;                        /* it keeps its answer, and is not asked again */
+    bool reached;          /* the service itself has answered */
+    struct buffer answer;  /* one RESP3 value */
+    struct buffer kept;    /* by one step for the next */
+    struct buffer command; /* in the place of the errand's, unless empty */
+    bool settled;          /* it keeps its answer, and is not asked again */
     /* Of a question to a shard (shards/shard_cover.h): */
     bool is_wrapped;     /* so its answer says which keys it had */
     bool is_for_gap;     /* that the other answers have left */

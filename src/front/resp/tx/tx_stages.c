@@ -173,8 +173,9 @@ static const char *hold_groups_of(struct coordinator *coordinator, uint16_t op)
 {
     const struct directory *directory = node_directory(coordinator->front->node);
     bool has_transfers = directory->latest_transfer != 0;
-    const char *error = tx_is_over_database(op) ? NULL
-                        : hold(coordinator, 0, has_transfers ? tx_transfers_known(directory->first.transfer) : 0);
+    const char *error = tx_is_over_database(op)
+                            ? NULL
+                            : hold(coordinator, 0, has_transfers ? tx_transfers_known(directory->first.transfer) : 0);
     if (error == NULL && !coordinator->stages.holds_shards)
         error = has_transfers ? hold_listed_shards(coordinator, directory) : hold_ranges(coordinator, directory);
     coordinator->stages.holds_shards = true;

@@ -214,11 +214,12 @@ static void stir(const struct lock *lock)
     kv_wait_stir(lock->kv, &spot);
 }
 
-/* Shards give out tokens independently, so after a transfer two leases may have the same one. They are then kept apart by
- * a nanosecond of their time. */
+/* Shards give out tokens independently, so after a transfer two leases may have the same one. They are then kept apart
+ * by a nanosecond of their time. */
 static struct lease with_own_listing(const struct lock *lock, struct lease lease)
 {
-    for (struct span other; lock->kv->shard.transfer.number != 0; lease.time.due_ns += lease.time.due_ns < SERVICE_NO_TICK / 2 ? 1 : -1) {
+    for (struct span other; lock->kv->shard.transfer.number != 0;
+         lease.time.due_ns += lease.time.due_ns < SERVICE_NO_TICK / 2 ? 1 : -1) {
         struct item_key key = {0};
         item_key_add(&key, (uint64_t)lease.time.due_ns, 8);
         item_key_add(&key, lease.token, 8);

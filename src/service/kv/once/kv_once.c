@@ -8,8 +8,8 @@
  *
  * From LEVEL_TRANSFERS on, a record names the key by which its command was routed, so that it can move with that key.
  * Its encoding is then ONCE_ROUTED, and the key of its first item goes on with the beginning of that key (nothing if it
- * has a hash tag), its u16 slot, and the u8 size of that beginning. If a record moves to a shard that has another of the
- * same token, it is stored under a name with its fingerprint.
+ * has a hash tag), its u16 slot, and the u8 size of that beginning. If a record moves to a shard that has another of
+ * the same token, it is stored under a name with its fingerprint.
  *
  * The record of a transaction over groups ends in an item without a value, whose key lists the other groups (u32 each).
  *
@@ -406,7 +406,8 @@ static struct span answers_of_step(struct span reply)
 }
 
 static void record_make_for_transaction(struct kv_call *call, struct record *record, uint64_t fingerprint,
-                                        struct span user, struct span identity, struct span known, struct span other_groups)
+                                        struct span user, struct span identity, struct span known,
+                                        struct span other_groups)
 {
     struct items row = {.pool = &call->kv->pool};
     struct span own = answers_of_step(kv_answer_since(call, call->reply_begin));
@@ -575,7 +576,8 @@ static struct span token_in(struct span name)
 {
     bool is_first = name.size > PREFIX_SIZE && memcmp(name.data, ONCE_RECORD_PREFIX, PREFIX_SIZE) == 0;
     bool is_second = name.size > PREFIX_SIZE + FINGERPRINT_SIZE && memcmp(name.data, SECOND_PREFIX, PREFIX_SIZE) == 0;
-    return is_first || is_second ? span_from(name, PREFIX_SIZE + (is_second ? FINGERPRINT_SIZE : 0u)) : (struct span){0};
+    return is_first || is_second ? span_from(name, PREFIX_SIZE + (is_second ? FINGERPRINT_SIZE : 0u))
+                                 : (struct span){0};
 }
 
 bool once_record_route(struct kv *kv, const struct entry *entry, uint32_t *slot, struct span *key)

@@ -21,7 +21,6 @@ extern const char *const script_flag_names[SCRIPT_FLAG_COUNT];
 
 enum { SCRIPT_SHA_SIZE = 40, SCRIPT_NAME_SIZE_MAX = 255 };
 
-
 #define SCRIPT_ERROR_DEBUGGER "ERR there is no debugger of scripts: they run on all members, and none may wait"
 #define SCRIPT_ERROR_NOT_BUSY "NOTBUSY No scripts in execution right now."
 
@@ -41,16 +40,16 @@ struct script {
     bool runs;  /* it is executed, not just loaded */
     bool joins; /* it is part of a transaction, which is undone with it */
     bool began, wrote;
-    bool has_key;               /* it has named one of its own shard */
-    bool follows;               /* it was ended to run in the shard of its first key, */
-    uint32_t followed_slot;     /* which has this slot */
+    bool has_key;                         /* it has named one of its own shard */
+    bool follows;                         /* it was ended to run in the shard of its first key, */
+    uint32_t followed_slot;               /* which has this slot */
     struct key_prefix followed_beginning; /* and begins so, unless it has a hash tag */
-    uint32_t writes;            /* a checksum of those commands */
-    char error[48];             /* how the last error of a command begins, until it is counted */
-    uint64_t grown_bytes;       /* of the data, since the last flush */
-    uint64_t held_bytes;        /* outside the arena until its end, beside kv.undo.bytes */
-    uint64_t undo_bytes_before; /* of the commands before it in a transaction */
-    uint64_t moved_bytes;       /* the part of kv.undo.bytes by which the data shrank */
+    uint32_t writes;                      /* a checksum of those commands */
+    char error[48];                       /* how the last error of a command begins, until it is counted */
+    uint64_t grown_bytes;                 /* of the data, since the last flush */
+    uint64_t held_bytes;                  /* outside the arena until its end, beside kv.undo.bytes */
+    uint64_t undo_bytes_before;           /* of the commands before it in a transaction */
+    uint64_t moved_bytes;                 /* the part of kv.undo.bytes by which the data shrank */
 };
 
 static inline struct script *script_now(void)

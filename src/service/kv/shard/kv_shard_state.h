@@ -1,5 +1,6 @@
-/* Which slots a group owns, and how far its latest split or transfer has come. This is replicated state of the key-value service,
- * which the node reads in order to drive a split (node/shard/). The commands that change it are in kv_shard.h. */
+/* Which slots a group owns, and how far its latest split or transfer has come. This is replicated state of the
+ * key-value service, which the node reads in order to drive a split (node/shard/). The commands that change it are in
+ * kv_shard.h. */
 #ifndef LOCKSTEP_SERVICE_KV_SHARD_KV_SHARD_STATE_H
 #define LOCKSTEP_SERVICE_KV_SHARD_KV_SHARD_STATE_H
 
@@ -141,7 +142,8 @@ bool kv_shard_drop_keys(struct kv *kv);
 /* A command with a key of another slot changes nothing, and gets an answer that begins with this. It is a kind of
  * deferral (SERVICE_DEFERRED), so the commands behind it in its pipeline are deferred too. The number of the group's
  * latest heir follows in decimal if that has the key, and otherwise 0: the directory lists all earlier heirs. A shard
- * that has been in a transfer goes on with "/", the number of its latest one, "/", and the edge which that has reached. */
+ * that has been in a transfer goes on with "/", the number of its latest one, "/", and the edge which that has reached.
+ */
 #define SHARD_REFUSAL "?moved "
 
 static inline bool shard_is_refusal(struct span answer)

@@ -27,8 +27,8 @@
  * Each decision raises the *generation* of both shards above what either had. Of two states that claim a slot, such as
  * a running shard and an old backup, the one with the higher generation got it later.
  *
- * A transaction that holds a whole shard (tx/tx_exclusive.c) ends the attempt there, and no other gets far meanwhile. It
- * cannot begin at a receiver that has sealed a slice. So when it holds all shards, each key has exactly one owner.
+ * A transaction that holds a whole shard (tx/tx_exclusive.c) ends the attempt there, and no other gets far meanwhile.
+ * It cannot begin at a receiver that has sealed a slice. So when it holds all shards, each key has exactly one owner.
  *
  *     transfer_state.c    the state in rows, and the words of the commands
  *     transfer_give.c     the giver's steps

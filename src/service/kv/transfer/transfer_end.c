@@ -42,7 +42,7 @@ static bool drop_batch(struct kv *kv, uint32_t *left)
     struct slot_cursor cursor;
     uint32_t count = 0;
     kv_slots_seek(kv, transfer->drop_db, transfer->drop_slot, transfer->drop_hash, &cursor);
-    while ((entry = kv_slots_next(&cursor)) != NULL && count < BATCH_KEYS && *left > 0) {
+    while ((entry = kv_slots_next(&cursor)) != NULL && count<BATCH_KEYS && * left> 0) {
         bool goes = !kv_shard_has(&kv->shard, entry_key(entry), transfer->drop_slot);
         if (goes)
             batch[count++] = entry;

@@ -98,10 +98,9 @@ static void note_own(struct kv *kv, struct span name, const struct entry *entry)
     struct item_usage usage = kv->pool.usage;
     struct own_route route;
     if (own_route_of(kv, name, entry, &route) &&
-        (route.slot == SLOT_COUNT ||
-         (route.slot >= transfer->first_slot && route.slot < transfer->end_slot &&
-          kv_shard_has(&kv->shard, route.key, route.slot) &&
-          (transfer->prefix.size == 0 || key_prefix_claims(&transfer->prefix, route.key)))))
+        (route.slot == SLOT_COUNT || (route.slot >= transfer->first_slot && route.slot < transfer->end_slot &&
+                                      kv_shard_has(&kv->shard, route.key, route.slot) &&
+                                      (transfer->prefix.size == 0 || key_prefix_claims(&transfer->prefix, route.key)))))
         add_due(kv, route.slot, KV_OWN, name);
     kv->pool.usage = usage;
 }
@@ -121,7 +120,9 @@ void outflow_note(struct kv *kv, const struct spot *spot)
     if (!is_read || rule_is_off(kv->spec, TRANSFER_CHANGES_LOST))
         return;
     uint32_t slot = slot_of_key(spot->key);
-    bool is_ahead = slot != flow->slot ? slot > flow->slot : spot->db != flow->db ? spot->db > flow->db : spot->hash > flow->hash;
+    bool is_ahead = slot != flow->slot     ? slot > flow->slot
+                    : spot->db != flow->db ? spot->db > flow->db
+                                           : spot->hash > flow->hash;
     if (!is_ahead && transfer_slice_has(transfer, spot->key, slot))
         add_due(kv, slot, spot->db, spot->key);
 }

@@ -1,6 +1,6 @@
-/* How the giver's leader reads its slices (transfer.h). The *outflow* remembers how far it has read, and which keys have
- * changed since. It is no part of the replicated state: another leader begins another attempt. Call these functions
- * between deliveries. */
+/* How the giver's leader reads its slices (transfer.h). The *outflow* remembers how far it has read, and which keys
+ * have changed since. It is no part of the replicated state: another leader begins another attempt. Call these
+ * functions between deliveries. */
 #ifndef LOCKSTEP_SERVICE_KV_TRANSFER_TRANSFER_OUTFLOW_H
 #define LOCKSTEP_SERVICE_KV_TRANSFER_TRANSFER_OUTFLOW_H
 

@@ -22,7 +22,8 @@ static bool is_of_slice(const struct kv *kv, struct span key, uint32_t slot)
 
 static bool append_items(struct items *row, struct span rest)
 {
-    for (struct item item; rest.size > 0; items_insert(row, items_count(row), &(struct item_key){.tail = item.key}, item.value))
+    for (struct item item; rest.size > 0;
+         items_insert(row, items_count(row), &(struct item_key){.tail = item.key}, item.value))
         if (!argument_next(&rest, &item.key) || !argument_next(&rest, &item.value))
             return false;
     return true;
@@ -84,7 +85,8 @@ static bool stage_once(struct kv *kv, const struct arrival *arrival, struct item
 
 static bool stage_own(struct kv *kv, const struct arrival *arrival, struct items *row)
 {
-    static const char *const founding[] = {TRANSFER_FOUNDING_ROWS, NULL}, *const scripts[] = {TRANSFER_SCRIPT_ROWS, NULL};
+    static const char *const founding[] = {TRANSFER_FOUNDING_ROWS, NULL}, *const scripts[] = {TRANSFER_SCRIPT_ROWS,
+                                                                                              NULL};
     if (is_one_of(arrival->key, scripts)) {
         kv_scripts_add(kv, row, span_equal(arrival->key, span_string(SCRIPT_LOADED)));
     } else if (!is_one_of(arrival->key, founding)) {
@@ -130,7 +132,8 @@ static bool read_arrival(struct span body, struct arrival *out)
 static bool stage_entry(struct kv *kv, struct span body)
 {
     struct arrival arrival;
-    if (!read_arrival(body, &arrival) || (arrival.db != KV_OWN && !is_of_slice(kv, arrival.key, slot_of_key(arrival.key))))
+    if (!read_arrival(body, &arrival) ||
+        (arrival.db != KV_OWN && !is_of_slice(kv, arrival.key, slot_of_key(arrival.key))))
         return false;
     struct items row = {.pool = &kv->pool};
     bool is_sound = arrival.type == TYPE_STRING ? arrival.content.size <= ENTRY_VALUE_SIZE_MAX
@@ -187,11 +190,11 @@ bool stage_records(struct kv *kv, struct span records)
     kv_make_room(kv, records.size);
     for (struct span body; is_sound && records.size > 0;) {
         const uint8_t *kind = argument_next(&records, &body) ? span_take(&body, 1) : NULL;
-        is_sound = kind != NULL && (*kind == RECORD_ENTRY     ? stage_entry(kv, body)
-                                    : *kind == RECORD_ITEMS   ? stage_items(kv, body)
-                                    : *kind == RECORD_GONE    ? stage_absence(kv, body)
-                                    : *kind == RECORD_LOCK    ? stage_lock(kv, body)
-                                    : *kind == RECORD_FOUNDED && found(kv));
+        is_sound = kind != NULL && (*kind == RECORD_ENTRY   ? stage_entry(kv, body)
+                                    : *kind == RECORD_ITEMS ? stage_items(kv, body)
+                                    : *kind == RECORD_GONE  ? stage_absence(kv, body)
+                                    : *kind == RECORD_LOCK  ? stage_lock(kv, body)
+                                                            : *kind == RECORD_FOUNDED && found(kv));
     }
     return is_sound;
 }

@@ -142,8 +142,8 @@ bool transfer_read_as(struct kv_call *call, enum transfer_role role, struct tran
 {
     const struct kv_transfer *transfer = &call->kv->shard.transfer;
     return transfer_read(call, words, bytes) &&
-           !kv_call_failed(call,
-                           words->number == transfer->number && transfer->role == role ? NULL : TRANSFER_ERROR_OUTDATED);
+           !kv_call_failed(call, words->number == transfer->number && transfer->role == role ? NULL
+                                                                                             : TRANSFER_ERROR_OUTDATED);
 }
 
 void transfer_answer_again(struct kv_call *call)
@@ -222,7 +222,8 @@ void transfer_take_up(struct kv_call *call, enum transfer_role role)
         transfer_answer_again(call);
         return;
     }
-    if (kv_call_failed(call, suits(shard, role, &words, &prefix) ? NULL : "ERR the shard has other slots than are listed"))
+    if (kv_call_failed(call,
+                       suits(shard, role, &words, &prefix) ? NULL : "ERR the shard has other slots than are listed"))
         return;
     bool is_new = shard->has_range && shard->first_slot == shard->end_slot;
     if (is_new && prefix.size > 0)

@@ -72,7 +72,7 @@ struct tx_head {
     uint32_t undo_from; /* what was done from that epoch on is taken back first; 0: nothing */
     uint32_t lease_ms;  /* from now on; 0: as it is */
     int64_t seniority;  /* who has the higher number yields; 0: never, for it takes its keys in the order of groups */
-    uint16_t end_slot;  /* with TX_EXCLUSIVE: where the front believes the group's slots to end, or tx_transfers_known */
+    uint16_t end_slot; /* with TX_EXCLUSIVE: where the front believes the group's slots to end, or tx_transfers_known */
 };
 
 /* Once there have been transfers, a front tells each shard the number of its latest one, as the directory lists it. A
@@ -83,7 +83,6 @@ static inline uint16_t tx_transfers_known(uint32_t latest)
 {
     return (uint16_t)(TX_KNOWS_TRANSFERS | latest % TX_KNOWS_TRANSFERS);
 }
-
 
 /* The shard may not have begun the latest ones that are listed for it. */
 static inline bool tx_knows_transfer(uint16_t known, uint32_t number)
