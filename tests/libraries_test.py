@@ -2,11 +2,13 @@
 # test: long online
 """Real client libraries, and what people build on them, spread over three nodes.
 
-usage: libraries_test.py [Libraries.test_NAME]...
+usage: libraries_test.py [--shards N] [Libraries.test_NAME]...
 
 The packages of tests/libraries/package.json are installed into the build directory at the first run. Exit status 77:
 they cannot be, and all else has passed.
 """
+import argparse
+import json
 import os
 import subprocess
 import sys
@@ -14,10 +16,12 @@ import tempfile
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
+import limits
 import redis
 
 from support.cluster import Cluster
 from support.npm import WORK, copy_sources, install_packages
+from support.program import PROGRAM
 from support.waiting import until
 
 DROP_TAGGED = """
@@ -41,12 +45,21 @@ def output(*command, given=""):
 
 
 class Libraries(unittest.TestCase):
+    shards = 0
+
     @classmethod
     def setUpClass(cls):
         copy_sources()
         cls.cluster = Cluster(cls.enterClassContext(tempfile.TemporaryDirectory()), "raft", "--request-timeout", "30s")
         cls.addClassCleanup(cls.cluster.end)
         cls.cluster.start()
+        if cls.shards:
+            output(PROGRAM, "shard", "split", "--into", cls.shards, "-p", cls.cluster.ports[0])
+
+    def tearDown(self):
+        if self.shards:  # no prefix has got a shard of its own
+            shards = json.loads(output(PROGRAM, "shard", "list", "-o", "json", "-p", self.ports[0]))
+            self.assertEqual(len(shards), self.shards)
 
     def setUp(self):
         self.ports = self.cluster.ports
@@ -119,6 +132,25 @@ class Libraries(unittest.TestCase):
         self.assertCountEqual(first.lrange("done", 0, -1), jobs)
         self.assertEqual(first.hvals("tries"), ["2"] * 3)
 
+    def test_limits(self):
+        stores = [limits.storage.storage_from_string(f"redis://127.0.0.1:{port}/1") for port in self.ports]
+        limiters = [limits.strategies.MovingWindowRateLimiter(store) for store in stores]
+        limit, users = limits.parse("2 per day"), "abcdefgh"
+        self.clients[0].set("other", 1)
+        for _ in range(2):
+            for user in users:
+                self.assertEqual([limiter.hit(limit, user) for limiter in limiters], [True, True, False])
+            self.assertEqual(stores[1].reset(), len(users))
+            self.assertEqual(self.clients[2].keys(), ["other"])
+
+    def test_django_cacheops(self):
+        self.assertEqual(output(sys.executable, WORK / "model_cache.py", self.ports[1]).splitlines(),
+                         ["2 2 2 2 2 2", "2 2 2 2 2 2", "10 21 2 2 2 10"])
+
+    def test_symfonys_cache_with_tags(self):
+        self.assertEqual(output("php", WORK / "tagged_cache.php", *self.ports).splitlines(),
+                         [" ".join(map(str, range(12))), "1 5 7 11", "1 7 11", ""])
+
     def test_hiredis(self):
         program = WORK / "hiredis_client"
         output(os.environ.get("CC", "cc"), "-o", program, WORK / "hiredis_client.c", "-lhiredis")
@@ -156,5 +188,9 @@ class Libraries(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    result = unittest.main(exit=False, verbosity=2).result
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--shards", type=int, default=0)
+    options, names = parser.parse_known_args()
+    Libraries.shards = options.shards
+    result = unittest.main(argv=[sys.argv[0], *names], exit=False, verbosity=2).result
     sys.exit(1 if not result.wasSuccessful() else 77 if result.skipped else 0)

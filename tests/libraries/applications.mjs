@@ -6,6 +6,7 @@ import http from "node:http";
 import test from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 
+import Bull from "bull";
 import { FlowProducer, Queue, QueueEvents, Worker } from "bullmq";
 import { RedisStore } from "connect-redis";
 import session from "express-session";
@@ -128,6 +129,24 @@ test("BullMQ: priorities, delays, retries, flows and events", async (t) => {
     const flow = await closing(t, new FlowProducer(at(1))).add({ name: "sum", queueName: "mail", children });
     assert.equal(await flow.job.waitUntilFinished(events), 25);
     assert.deepEqual(await queue.getJobCounts("completed", "failed"), { completed: 7, failed: 0 });
+});
+
+test("Bull: priorities, delays, retries and removal", async (t) => {
+    const [producer, worker] = [0, 1].map((node) => closing(t, new Bull("video", { redis: at(node).connection })));
+    await producer.addBulk([3, 1, 2].map((data) => ({ name: "ranked", data, opts: { priority: data } })));
+    const order = [];
+    worker.process("*", async (job) => {
+        if (job.name === "ranked") return order.push(job.data);
+        return job.attemptsMade < 2 ? assert.fail("not yet") : job.attemptsMade;
+    });
+    await until(async () => (await producer.getCompletedCount()) === 3);
+    assert.deepEqual(order, [1, 2, 3]);
+    const flaky = await producer.add("flaky", {}, { delay: 50, attempts: 3, backoff: 20 });
+    assert.equal(await flaky.finished(), 2);
+    await until(async () => (await producer.getCompletedCount()) === 4);
+    await producer.obliterate();
+    assert.equal(await producer.getJob(flaky.id), null);
+    assert.equal(await producer.getCompletedCount(), 0);
 });
 
 test("BullMQ: each job runs once, though the leader is killed", async (t) => {
