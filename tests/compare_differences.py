@@ -20,7 +20,7 @@ SCORED = """ZADD ZINCRBY ZSCORE ZMSCORE ZRANGE ZREVRANGE ZRANGEBYSCORE ZREVRANGE
     ZPOPMAX ZMPOP BZPOPMIN BZPOPMAX BZMPOP ZRANDMEMBER ZSCAN"""
 
 
-Server = collections.namedtuple("Server", "name version")  # "redis" or "valkey", and a tuple of numbers
+Server = collections.namedtuple("Server", "name version")  # "redis", "valkey" or "lockstep"; a tuple of numbers
 
 
 def concerns(only=None, since=(0,), before=(1000,)):

@@ -241,7 +241,7 @@ SINCE = {
 
 
 def has_family(server, family):
-    return family not in SINCE or server.version >= SINCE[family].get(server.name, (1000,))
+    return family not in SINCE or server.name == "lockstep" or server.version >= SINCE[family].get(server.name, (1000,))
 
 
 def parse(tokens):

@@ -5,16 +5,19 @@ encodings, a depth of the pipeline, and steps. A step is a list of commands that
 Each sequence begins on empty servers, so one that fails is shrunk by running it again with parts left out.
 """
 import collections
+import os
 import random
 import re
 
 from compare_differences import NESTED_MULTI, Server, normal, sent_for
 from compare_grammar import FAMILIES, KINDS, draw, has_family
+from compare_scripts import LOADS, PROGRAM, Script, ScriptWords, draw_script
 from compare_streams import KEYS_OF
 from support.resp import Client, Error
 
 # What is done with the commands of the families.
 WAYS = ["multi", "watch", "eval", "dump", "events"]
+OWN_WAYS = ["script", "once"]  # only if the other server is lockstep too
 STEPS = 200
 FAILURES_MAX = 5
 LIMITS = {"hash-max-listpack-entries": 512, "hash-max-listpack-value": 64, "set-max-intset-entries": 512,
@@ -24,10 +27,10 @@ LIMITS = {"hash-max-listpack-entries": 512, "hash-max-listpack-value": 64, "set-
 SCRIPTS = [b"return redis.pcall(unpack(ARGV))", b"redis.setresp(3) return redis.pcall(unpack(ARGV))"]
 READERS = {"string": "GET key", "list": "LRANGE key 0 -1", "hash": "HGETALL key", "set": "SMEMBERS key",
            "zset": "ZRANGE key 0 -1 WITHSCORES", "stream": "XINFO STREAM key FULL COUNT 0"}
-OVER_DATABASES = (b"DBSIZE", b"KEYS", b"SCAN", b"RANDOMKEY", b"FLUSHDB", b"FLUSHALL", b"SWAPDB")
 PAYLOAD = b"<what the other server dumped>"
 
 Sequence = collections.namedtuple("Sequence", "protocol limits depth events steps")
+Once = collections.namedtuple("Once", "token words")
 
 
 class Difference(Exception):
@@ -39,26 +42,24 @@ def command(line):
 
 
 def shown(words):
+    words = [b"<PROGRAM>" if word == PROGRAM else word for word in words]
     return " ".join(word.decode() if re.fullmatch(rb"[!-~]+", word) else '"%s"' % repr(word)[2:-1] for word in words)
 
 
-def with_declared_keys(words):
-    """For a cluster with shards: a script declares all its arguments as keys, and leaves whole databases alone."""
-    if words[0] != b"EVAL":
-        return words
-    inner = words[3:]
-    return inner if inner[0].upper() in OVER_DATABASES else [*words[:2], b"%d" % len(inner), *inner, *inner]
-
-
 def draw_step(rng, families, ways):
+    def draw_line():
+        return [draw_script(rng, families)] if "script" in ways and rng.random() < 0.3 else draw(rng, families)
+
     way = rng.choice(ways) if ways and rng.random() < 0.2 else None
+    if way == "script":
+        return [draw_script(rng, families)]
     step = draw(rng, families)
     if len(step) > 1:
         return step
     kinds = [KEYS_OF.get(family, family) for family in families if family in KINDS or family in KEYS_OF]
     key = rng.choice(kinds or KINDS).encode()
     if way == "multi":
-        queue = [words for _ in range(rng.randrange(5)) for words in draw(rng, families) if len(words) > 1]
+        queue = [words for _ in range(rng.randrange(5)) for words in draw_line() if len(words) > 1]
         if rng.random() < 0.05:
             queue.insert(rng.randint(0, len(queue)), NESTED_MULTI)
         return [[b"MULTI"], *queue, [b"EXEC" if rng.random() < 0.9 else b"DISCARD"]]
@@ -68,35 +69,64 @@ def draw_step(rng, families, ways):
         return [[b"EVAL", rng.choice(SCRIPTS), b"0", *step[0]]]
     if way == "dump":
         return [[b"DUMP", key + b"1"], [b"RESTORE", key + rng.choice([b"1", b"2"]), b"0", PAYLOAD, b"REPLACE"]]
-    return step
+    return draw_line() if "script" in ways else step
+
+
+def with_tokens(rng, steps):
+    """Puts some steps under ONCE, and repeats half of those a little later."""
+    for token, at in enumerate(sorted(rng.sample(range(len(steps)), len(steps) // 10), reverse=True)):
+        if steps[at][0][0] not in (b"DUMP", b"WATCH") and steps[at][-1] != [b"DISCARD"]:
+            steps[at] = [*steps[at][:-1], Once(token, steps[at][-1])]
+            if rng.random() < 0.5:
+                steps.insert(at + rng.randint(1, 5), steps[at])
+    return steps
 
 
 def draw_sequence(seed, names):
     rng = random.Random(seed)
     families = rng.choices([name for name in names if name in FAMILIES], k=rng.choice([1, 2, 3, 6]))
-    ways = [name for name in names if name in WAYS and rng.random() < 0.6]
+    ways = [name for name in names if name in WAYS + OWN_WAYS and rng.random() < 0.6]
     limits = {name: rng.choice([1, 2, 4, 8]) * (20 if name.endswith("bytes") else 1)
               for name in LIMITS if rng.random() < 0.4}
     if "claims" in families:  # Redis ends a trim with MAXLEN and ACKED at the end of one of its nodes
         limits.pop("stream-node-max-entries", None)
-    return Sequence(rng.choice([2, 3]), limits, rng.choice([1, 8, 8, 50, 50, 50]), "events" in ways,
-                    [draw_step(rng, families, ways) for _ in range(STEPS)])
+    protocol, depth = rng.choice([2, 3]), rng.choice([1, 8, 8, 50, 50, 50])
+    steps = [draw_step(rng, families, ways) for _ in range(STEPS)]
+    return Sequence(protocol, limits, depth, "events" in ways, with_tokens(rng, steps) if "once" in ways else steps)
+
+
+class OnceWords(list):
+    """A command under ONCE as it is sent. Its reply is judged as that of `inner`."""
+
+    def __init__(self, token, inner):
+        super().__init__([b"ONCE", token, *inner])
+        self.inner = inner
 
 
 class Pair:
     """The other server, and lockstep."""
 
-    def __init__(self, ports, sharded=False):
+    def __init__(self, ports, sharded, unsharded):
         self.ports, self.sharded = ports, sharded
         self.clients = [Client(port) for port in ports]
         about = self.clients[0].call([b"HELLO"])
         self.server = Server(about[about.index(b"server") + 1].decode(),
                              tuple(map(int, about[about.index(b"version") + 1].split(b"."))))
-        self.compared = 0
+        self.compared = self.runs = 0
+        if unsharded:
+            self.server = self.server._replace(name="lockstep")
+            self.compare(LOADS)
+
+    def sent_for(self, words):
+        if isinstance(words, Script):
+            return [ScriptWords(words, self.sent_for)]
+        if isinstance(words, Once):  # a flush leaves the tokens, so each run has its own
+            return [OnceWords(b"%d-%d-%d-%d" % (os.getpid(), self.runs, words.token, at), each)
+                    for at, each in enumerate(self.sent_for(words.words))]
+        return sent_for(self.server, words)
 
     def sent(self, step):
-        sent = [each for words in step for each in sent_for(self.server, words)]
-        return list(map(with_declared_keys, sent)) if self.sharded else sent
+        return [each for words in step for each in self.sent_for(words)]
 
     def ask(self, commands):
         """A pair of answers for each command."""
@@ -108,6 +138,11 @@ class Pair:
         self.compared += 1
         if repr(answers[0]) == repr(answers[1]):
             return
+        if isinstance(words, ScriptWords) and all(isinstance(answer, list) for answer in answers):
+            self.judge([b"<count of replies>"], [len(answer) for answer in answers])
+            for called, *inner in zip(words.called, *answers):
+                self.judge(called, inner)
+            return
         theirs, ours = (repr(normal(self.server, words, answer)) for answer in answers)
         if theirs != ours:
             raise Difference(words, theirs, ours)
@@ -116,6 +151,7 @@ class Pair:
         """Sends them at once; returns the other server's answers."""
         pairs = self.ask(commands)
         for at, (words, answers) in enumerate(zip(commands, pairs)):
+            words = words.inner if isinstance(words, OnceWords) else words
             if words == [b"EXEC"] and all(isinstance(answer, list) for answer in answers):
                 self.judge(words, [len(answer) for answer in answers])
                 for queued, *inner in zip(commands[at - len(answers[0]):], *answers):
@@ -151,7 +187,9 @@ class Pair:
         self.judge([b"PSUBSCRIBE", b"*"], heard)
 
     def begin(self, sequence):
-        settings = {**LIMITS, **sequence.limits, "notify-keyspace-events": "EA" if sequence.events else "E"}
+        self.runs += 1
+        events = "EAn" if self.server.name == "lockstep" else "EA"
+        settings = {**LIMITS, **sequence.limits, "notify-keyspace-events": events if sequence.events else "E"}
         lines = [f"HELLO {sequence.protocol}", "SELECT 0", "FLUSHALL"]
         lines += [f"CONFIG SET {name} {value}" for name, value in settings.items()]
         # The other server may lack a setting.
@@ -208,6 +246,8 @@ def shrink(pair, sequence, difference):
         before, after = sequence.steps[:at], sequence.steps[at + 1:]
         if step[0] == [b"MULTI"]:
             fewest(step[1:-1], lambda queue: fails(steps=[*before, [step[0], *queue, step[-1]], *after]))
+        elif isinstance(step[0], Script):
+            fewest(step[0].calls, lambda calls: fails(steps=[*before, [step[0]._replace(calls=calls)], *after]))
     fewest(list(sequence.limits.items()), lambda limits: fails(limits=dict(limits)))
     fails(depth=1)
     return sequence, difference
@@ -221,16 +261,18 @@ def report(pair, sequence, difference):
         for words in pair.sent(step):
             print("    " + shown(words))
     words, theirs, ours = difference
-    print(f"  at {shown(words)}\n    redis:    {theirs}\n    lockstep: {ours}", flush=True)
+    print(f"  at {shown(words)}\n    other:    {theirs}\n    lockstep: {ours}", flush=True)
 
 
-def compare_sequences(ports, seeds, only, sharded=False):
-    """Returns how many differ. `only`: names of families and ways, or None for all that the other server has."""
-    pair = Pair(ports, sharded)
-    names = only or [name for name in [*FAMILIES, *WAYS] if has_family(pair.server, name)]
+def compare_sequences(ports, seeds, only, shards, unsharded):
+    """Returns how many differ. `only`: names of families and ways, or None for all that the other server has.
+    `unsharded`: the other server is lockstep without shards."""
+    pair = Pair(ports, shards > 0, unsharded)
+    names = only or [name for name in [*FAMILIES, *WAYS, *OWN_WAYS * unsharded] if has_family(pair.server, name)]
     failures = 0
     for seed in seeds:
-        again = f"--seed {seed} --sequences 1 --only {' '.join(names)}" + (" --shards 12" if sharded else "")
+        again = f"--seed {seed} --sequences 1 --only {' '.join(names)}"
+        again += f" --shards {shards}" * (shards > 0) + " --unsharded" * unsharded
         sequence = draw_sequence(seed, names)
         try:
             difference = pair.run(sequence)

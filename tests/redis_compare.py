@@ -8,6 +8,7 @@
     redis_compare.py --ports REDIS LOCKSTEP [...]         uses two that run already (they are flushed)
     redis_compare.py --newer redis|valkey [...]           only the sequences, against Redis 8.8 or Valkey 9.1
     redis_compare.py --shards N [...]                     lockstep has so many shards
+    redis_compare.py --shards N --unsharded [...]         only the sequences, against lockstep without shards
 
 The same stream of commands, first a script that covers every command with its errors, then a random one, goes to both
 over RESP2. Answers must be equal byte for byte, but for the permitted deviations, each of which has a name below and is
@@ -29,10 +30,11 @@ import tempfile
 import time
 
 from compare_grammar import FAMILIES
-from compare_sequences import WAYS, compare_sequences
+from compare_sequences import OWN_WAYS, WAYS, compare_sequences
 from support.conda import conda_program
 from support.ports import free_ports
 from support.resp import Client, Error
+from support.waiting import make_nodes_patient
 
 SKIPPED = 77
 SHOWN_MAX = 60  # differences printed; all are counted
@@ -820,7 +822,7 @@ def compare(redis_port, our_port, seed, steps):
 def compare_all(ports, options):
     differs = options.only is None and compare(*ports, options.seed, options.steps)
     seeds = range(options.seed, options.seed + options.sequences)
-    return 1 if compare_sequences(ports, seeds, options.only, options.shards > 0) or differs else 0
+    return 1 if compare_sequences(ports, seeds, options.only, options.shards, options.unsharded) or differs else 0
 
 
 def main():
@@ -830,21 +832,23 @@ def main():
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--steps", type=int, default=5000)
     parser.add_argument("--sequences", type=int, default=600, help="how many, with the seeds from --seed on")
-    parser.add_argument("--only", nargs="*", choices=[*FAMILIES, *WAYS],
+    parser.add_argument("--only", nargs="*", choices=[*FAMILIES, *WAYS, *OWN_WAYS],
                         help="nothing but sequences: of these, or of all that the other server has")
     parser.add_argument("--server", help="the program to compare with in place of redis-server, such as valkey-server")
     parser.add_argument("--newer", choices=["redis", "valkey"], help="the server that tools/setup-conda installs")
     parser.add_argument("--shards", type=int, default=0, help="to split lockstep into, or that it has with --ports")
+    parser.add_argument("--unsharded", action="store_true", help="the other server is lockstep without shards")
     options = parser.parse_args()
     if options.newer:
         options.server = conda_program(options.newer, f"{options.newer}-server")
+    if options.newer or options.unsharded:
         options.only = options.only or []
     if options.ports:
         return compare_all(options.ports, options)
     if not options.lockstep:
         parser.error("name the lockstep program, or two ports")
     redis_server = options.server or shutil.which("redis-server")
-    if redis_server is None:
+    if redis_server is None and not options.unsharded:
         print("there is no redis-server here")
         return SKIPPED
     # A disk would take most of the time.
@@ -853,13 +857,20 @@ def main():
     redis_port = free_ports(2)
     our_port = redis_port + 1
     quiet = {"stdout": subprocess.DEVNULL, "stdin": subprocess.DEVNULL}
+    log = open(f"{directory}/log", "a+", encoding="utf-8", errors="replace")
     processes = []
+
+    def lockstep_at(port):
+        return [options.lockstep, "server", "--listen", "127.0.0.1:%d" % port, "--data", f"{directory}/{port}"]
+
+    other = lockstep_at(redis_port) if options.unsharded else [
+        redis_server, "--port", str(redis_port), "--bind", "127.0.0.1", "--save", "", "--appendonly", "no", "--dir",
+        directory]
+    make_nodes_patient()
     try:
-        processes.append(subprocess.Popen([redis_server, "--port", str(redis_port), "--bind", "127.0.0.1", "--save", "",
-                                           "--appendonly", "no", "--dir", directory],
-                                          env={**os.environ, "LC_ALL": "C"}, **quiet))  # for SORT ALPHA
-        processes.append(subprocess.Popen([options.lockstep, "server", "--listen", "127.0.0.1:%d" % our_port, "--data",
-                                           os.path.join(directory, "data")], **quiet))
+        processes.append(subprocess.Popen(other, env={**os.environ, "LC_ALL": "C"},  # for SORT ALPHA
+                                          stderr=log, **quiet))
+        processes.append(subprocess.Popen(lockstep_at(our_port), stderr=log, **quiet))
         wait_for(redis_port, processes[0])
         wait_for(our_port, processes[1])
         if options.shards:
@@ -871,6 +882,8 @@ def main():
             process.terminate()
         for process in processes:
             process.wait()
+        log.seek(0)
+        sys.stderr.writelines(line for line in log if " notice " not in line)
         shutil.rmtree(directory, ignore_errors=True)
 
 
