@@ -11,7 +11,7 @@ static void post(void *context, uint32_t to, enum logger_packet_type type, const
 {
     struct lockstep_logging *logging = context;
     struct lockstep_station *station = logging->station;
-    uint8_t sealed[HEADER_SIZE], head[MESSAGE_HEAD_SIZE_MAX];
+    uint8_t sealed[HEADER_SIZE] = {0}, head[MESSAGE_HEAD_SIZE_MAX];
     struct span parts[STATION_DATAGRAM_PARTS] = {span_of(sealed, sizeof sealed)};
     (void)data;
     parts[1] = span_of(head, message_encode(&logger_packet_types[type], packet, head, &parts[2]));
