@@ -44,6 +44,7 @@ ALLOWED_FOR = {"crc32c.c.o": {"crc32_iscsi", "__cpu_model"},
 ALLOWED_FOR["script_machine.c.o"] = set("""
     mmap munmap madvise newlocale uselocale freelocale _setjmp _longjmp __longjmp_chk
     pthread_once pthread_key_create pthread_setspecific __tls_get_addr""".split())
+ALLOWED_FOR["script_stack.c.o"] = {"getcontext", "setcontext", "makecontext"}
 ALLOWED_FOR["script_hooks.c.o"] = {"vsprintf", "vsnprintf", "__extenddftf2", "__trunctfdf2"} | {
     name + "f128" for name in "acos asin atan atan2 cos cosh exp log log10 pow sin sinh tan tanh".split()}
 LUA_COMPUTES = """

@@ -13,6 +13,7 @@
 #include "node/last_resort.h"
 #include "node/kernel/node_ahead.h"
 #include "node/node_copy.h"
+#include "node/node_service_log.h"
 #include "node/node_shards.h"
 #include "node/node_stream.h"
 
@@ -77,6 +78,11 @@ static void stop_starved(struct member *member)
               member->spec->name, ERROR_NO_MEMORY);
     buffer_clear(&member->reply);
     (void)reply_error(&member->reply, out_of_memory);
+}
+
+const struct service_log *node_service_log(const struct node *node)
+{
+    return &node->options->service_log;
 }
 
 /* A node without a vote logs the commands of its clients itself. The service would take it for a gateway. */

@@ -18,6 +18,7 @@
 #include "service/kv/kv_answer.h"
 #include "service/kv/kv_meter.h"
 #include "service/kv/shard/kv_shard_rules.h"
+#include "service/kv/tx/tx_driven.h"
 
 enum { DATABASE_SHIFT = 59, EPOCH_SHIFT = 51, ABSENT_SHIFT = 50 };
 
@@ -81,11 +82,22 @@ bool kv_watched_are_unchanged(const struct kv *kv, struct span watched)
     return true;
 }
 
+void kv_watched_append_versions(const struct kv *kv, struct span watched, struct buffer *out)
+{
+    struct span key;
+    uint8_t bytes[8];
+    for (uint64_t version; kv_watched_next(&watched, &version, &key);) {
+        store_u64(bytes, watch_version(kv, kv_watched_database(version), key));
+        (void)buffer_append(out, bytes, sizeof bytes);
+    }
+}
+
 /* A message must not be acknowledged unless its copy was put, nor the other way round. */
 static void stop_if_queue_failed(const struct kv_call *call)
 {
     struct kv *kv = call->kv;
-    if (call->spec == NULL || call->spec->group != GROUP_QUEUES || (kv->level != 0 && kv->level < LEVEL_SHARDS))
+    if (call->spec == NULL || call->spec->group != GROUP_QUEUES || (kv->level != 0 && kv->level < LEVEL_SHARDS) ||
+        (driven_manner(kv) & TX_DRIVEN_CALL) != 0)
         return;
     struct span answer = kv_answer_since(call, call->reply_begin); /* an error is always built */
     char error[sizeof kv->meter.error] = "";

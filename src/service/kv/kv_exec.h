@@ -13,6 +13,8 @@ enum { KV_FLAG_ABSENCE = KV_FLAG_BORDERS };
 bool kv_watched_next(struct span *rest, uint64_t *version, struct span *key);
 uint32_t kv_watched_database(uint64_t version);
 bool kv_watched_are_unchanged(const struct kv *kv, struct span watched);
+/* Their present versions, a u64 each. */
+void kv_watched_append_versions(const struct kv *kv, struct span watched, struct buffer *out);
 
 /* Are the list and the commands, which are arguments, well-formed? */
 bool kv_exec_is_whole(struct span watched, struct span commands);

@@ -7,6 +7,7 @@
 #include "service/kv/kv_bound.h"
 #include "service/kv/kv_rules.h"
 #include "service/kv/route/kv_route.h"
+#include "service/kv/tx/tx_driven.h"
 
 enum {
     NS_A_STEP = 2,         /* of being busy: less than a step takes on any machine, so no throughput is lost */
@@ -464,6 +465,18 @@ static void count_busy(struct kv_call *call)
     *until_ns = (*until_ns > now_ns ? *until_ns : now_ns) + busy_ns;
 }
 
+static void turn_away(struct kv_call *call, const struct command *command)
+{
+    struct kv *kv = call->kv;
+    bool again = kv_meter_turned_away(kv) && may_be_deferred(command);
+    if (again && kv->meter.end == METER_LACKS_TIME)
+        kv->tx.hindrance = (struct tx_hindrance){.kind = HINDERED_TIME};
+    else if (again && kv_bound_may_grow(kv, kv->meter.needed_bytes, call->read))
+        kv->tx.hindrance = (struct tx_hindrance){.kind = HINDERED_MEMORY};
+    else
+        kv_call_error(call, kv->meter.error);
+}
+
 void kv_meter_settle(struct kv_call *call, const struct command *command)
 {
     struct kv *kv = call->kv;
@@ -474,13 +487,8 @@ void kv_meter_settle(struct kv_call *call, const struct command *command)
     if (meter->end > METER_FAILED && kv->tx.hindrance.kind == HINDERED_NOT) {
         kv_answer_cut(call, call->reply_begin);
         kv->answer.needed = 0;
-        bool again = kv_meter_turned_away(kv) && may_be_deferred(command);
-        if (again && meter->end == METER_LACKS_TIME)
-            kv->tx.hindrance = (struct tx_hindrance){.kind = HINDERED_TIME};
-        else if (again && kv_bound_may_grow(kv, meter->needed_bytes, call->read))
-            kv->tx.hindrance = (struct tx_hindrance){.kind = HINDERED_MEMORY};
-        else
-            kv_call_error(call, meter->error);
+        if (!driven_defers(call, command))
+            turn_away(call, command);
     }
     meter->end = METER_GOES_ON;
     meter->on_trial = meter->may_cut = meter->over_budget = false;

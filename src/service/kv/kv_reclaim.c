@@ -2,16 +2,23 @@
  * with each update, in an order that is a function of the state. */
 #include "service/kv/kv_value.h"
 #include "service/kv/transfer/transfer.h"
+#include "service/kv/tx/tx_driven.h"
 
 enum {
     RECLAIM_KEYS = 20, /* of a database, deleted in one delivery */
     RECLAIM_FIELDS = 64,
 };
 
+/* A script that a front drives still sees what has expired since it began. */
+static bool is_kept(const struct kv *kv, int64_t deadline_ms)
+{
+    return kv->tx.parts > 0 && deadline_ms > driven_oldest_ms(kv);
+}
+
 static int64_t keys_due_ms(const struct kv *kv, uint32_t db)
 {
     const struct deadline *first = kv_deadlines_first(&kv->databases[db]->deadlines);
-    if (first == NULL)
+    if (first == NULL || is_kept(kv, first->at_ms))
         return KV_NEVER;
     return db == KV_OWN ? first->at_ms : transfer_reclaim_ms(kv, entry_key(first->entry), first->at_ms);
 }
@@ -31,14 +38,16 @@ static int64_t fields_due_ms(const struct kv *kv, uint32_t db)
     if (kv->databases[db]->due.root == NULL)
         return KV_NEVER;
     struct span first = items_at(&kv->databases[db]->due, 0).key;
-    return transfer_reclaim_ms(kv, kv_key_name(first, SORTED_HEAD_SIZE), (int64_t)item_key_number(first, 1, 8));
+    int64_t due_ms = (int64_t)item_key_number(first, 1, 8);
+    return is_kept(kv, due_ms) ? KV_NEVER : transfer_reclaim_ms(kv, kv_key_name(first, SORTED_HEAD_SIZE), due_ms);
 }
 
 /* Erases expired fields of a hash while the budget lasts. */
 static void reclaim_hash(struct kv *kv, const struct spot *spot, int *budget)
 {
     struct kv_value hash = kv_value_at(kv, spot, TYPE_HASH);
-    for (; *budget > 0 && kv_value_first_deadline_ms(&hash.items, hash.type, hash.encoding) <= kv->now_ms; --*budget) {
+    int64_t until_ms = is_kept(kv, kv->now_ms) ? driven_oldest_ms(kv) : kv->now_ms;
+    for (; *budget > 0 && kv_value_first_deadline_ms(&hash.items, hash.type, hash.encoding) <= until_ms; --*budget) {
         struct items *row = kv_value_edit(&hash);
         struct item_key named = kv_named_key(kv, kv_key_name(items_at(row, 0).key, SORTED_HEAD_SIZE));
         uint64_t rank;

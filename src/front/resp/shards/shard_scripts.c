@@ -61,9 +61,10 @@ bool shard_script_may_be_missing(const struct front_call *call)
     struct span words[] = {span_string("exists"), sha_of(call)};
     if (has_here(front, 0, OP_SCRIPT_IS_LOADED, &words[1], 1, ":1\r\n"))
         return false;
-    /* If values travel, another shard than that of the first key may run the script (tx/tx_plan.c). */
+    /* Another shard may run a script that declares no keys, or one for which values travel (tx/tx_plan.c). */
     struct key_owner owner = front_owner(node_directory(front->node), inner.spec, &inner.words);
-    return owner.other != owner.group || front_multi_open(call->connection) || !node_hosts(front->node, owner.group) ||
+    return owner.key.data == NULL || owner.other != owner.group || front_multi_open(call->connection) ||
+           !node_hosts(front->node, owner.group) ||
            !has_here(front, owner.group, OP_SCRIPT_EXISTS, words, 2, "*1\r\n:1\r\n");
 }
 

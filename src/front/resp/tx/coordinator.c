@@ -17,6 +17,11 @@ void coordinator_list(struct coordinator *coordinator)
     front_wake(coordinator->front, FRONT_PART_tx);
 }
 
+struct lessons coordinator_no_lessons(struct heap *heap)
+{
+    return (struct lessons){.wanted.heap = heap, .refusals.heap = heap, .drive.keys.heap = heap};
+}
+
 struct coordinator *coordinator_create(struct connection *connection)
 {
     struct front *front = connection->front;
@@ -28,7 +33,8 @@ struct coordinator *coordinator_create(struct connection *connection)
         buffer_init(&coordinator->whole, front->heap);
         buffer_init(&coordinator->kept, front->heap);
         coordinator->stages = (struct stages){.commands.heap = front->heap, .answers.heap = front->heap};
-        coordinator->lessons = (struct lessons){.wanted.heap = front->heap, .refusals.heap = front->heap};
+        coordinator->lessons = coordinator_no_lessons(front->heap);
+        buffer_init(&coordinator->drive.scanned, front->heap);
         buffer_init(&coordinator->once.arguments, front->heap);
     }
     return coordinator;
@@ -52,6 +58,7 @@ static void destroy(struct coordinator *coordinator)
     buffer_free(&coordinator->stages.answers);
     buffer_free(&coordinator->lessons.wanted);
     buffer_free(&coordinator->lessons.refusals);
+    buffer_free(&coordinator->lessons.drive.keys);
     buffer_free(&coordinator->reading.error);
     buffer_free(&coordinator->once.arguments);
     buffer_free(&coordinator->once.failure);
@@ -64,6 +71,7 @@ void tx_abandon(struct connection *connection)
     if (coordinator == NULL)
         return;
     coordinator_abort(coordinator);
+    drive_free(coordinator);
     coordinator->job = JOB_NONE;
     coordinator->connection = NULL;
     connection->coordinator = NULL;
@@ -97,6 +105,7 @@ static void repeat(struct coordinator *aborted)
         connection->coordinator->in_order = true;
         connection->coordinator->queues = aborted->queues;
         connection->coordinator->reading.active = false;
+        drive_take_over(connection->coordinator, aborted);
         return;
     }
     const struct answer answer = {

@@ -3,6 +3,7 @@
 #ifndef LOCKSTEP_FRONT_TX_COORDINATOR_H
 #define LOCKSTEP_FRONT_TX_COORDINATOR_H
 
+#include "front/resp/drive/drive.h"
 #include "front/resp/tx/tx.h"
 #include "service/kv/tx/tx_words.h"
 
@@ -86,7 +87,8 @@ struct reading {
 
 /* A job that runs in several stages (tx_stages.c). */
 struct stages {
-    enum stage_kind { STAGE_NONE, STAGE_KEYS, STAGE_ALL_GROUPS, STAGE_CHECKS } kind; /* of the present one */
+    /* Of the present one: */
+    enum stage_kind { STAGE_NONE, STAGE_KEYS, STAGE_ALL_GROUPS, STAGE_CHECKS, STAGE_LOCKS, STAGE_SCRIPT } kind;
     bool guarded, holds_shards;
     uint32_t command_parties; /* so many of the first parties have keys of commands */
     struct buffer commands;
@@ -101,6 +103,7 @@ struct lessons {
     struct buffer refusals; /* for each guard that has failed, two arguments: its check and the error */
     bool has_keeper;
     uint32_t keeper; /* a shard that has a long queue, and so is to be the host */
+    struct drive_lessons drive;
 };
 
 struct coordinator {
@@ -144,6 +147,7 @@ struct coordinator {
     struct once once;
     struct reading reading;
     struct stages stages;
+    struct drive drive;
     struct lessons lessons;
     struct buffer kept; /* a parcel that names the keys of a host which is not the last group */
 };
@@ -164,7 +168,17 @@ static inline bool tx_text_begins(struct span text, const char *word)
     return text.size >= strlen(word) && memcmp(text.data, word, strlen(word)) == 0;
 }
 
+/* Without the GUARD or ONCE around it. */
+static inline struct command command_innermost(struct command command)
+{
+    while (command_unwrap(&command, &command))
+        ;
+    return command;
+}
+
 /* coordinator.c */
+/* Of a job that has had no attempt. */
+struct lessons coordinator_no_lessons(struct heap *heap);
 /* For a connection that has none. NULL: no memory. */
 struct coordinator *coordinator_create(struct connection *connection);
 /* Its moves are planned, and the connection has nothing unanswered. */
@@ -231,6 +245,14 @@ const char *stages_begin(struct coordinator *coordinator, struct span commands, 
 /* After the last move of a stage. Returns an error, or nothing: then the job has new moves, is to be repeated, or has
  * committed. */
 struct span stages_go_on(struct coordinator *coordinator);
+
+/* tx_whole.c */
+/* Makes parties of the groups that such a command covers, to be held exclusively. */
+const char *whole_hold_groups(struct coordinator *coordinator, uint16_t op);
+/* Adds whole commands to the next steps of the parties that they cover. False: there is no memory. */
+bool whole_deal(struct coordinator *coordinator, struct span commands);
+/* Appends the answer to each of them, from the answers of those parties. */
+void whole_join(struct coordinator *coordinator, struct span commands, struct buffer *out);
 
 /* tx_read.c */
 /* May that command, which has been planned, be tried without locks? */

@@ -20,7 +20,12 @@
 #include "front/resp/multi/front_watch.h"
 #include "front/resp/tx/tx.h"
 #include "node/node_shards.h"
+#include "service/kv/kv_exec.h"
 #include "service/kv/kv_room.h"
+#include "service/kv/tx/tx_driven.h"
+
+/* The `key_slot` of a request whose script needs keys of several shards. */
+enum { KEY_SLOT_DRIVEN = UINT16_MAX };
 
 static bool is_blocking(struct connection *connection, uint32_t sequence)
 {
@@ -87,6 +92,8 @@ static uint32_t group_of(struct connection *connection, const struct slot *slot)
     if (!shards_move_keys(directory))
         return group;
     const struct directory_group *last = directory_find_number(directory, group);
+    if (slot->key_slot == KEY_SLOT_DRIVEN)
+        return 0;
     if (slot->key_slot > SLOT_COUNT) {
         uint32_t claim = slot->key_slot - (SLOT_COUNT + 1u);
         return claim < directory->claims.count ? directory->claim_owners[claim] : 0;
@@ -118,6 +125,21 @@ static void note_key_slot(const struct directory *directory, struct slot *slot, 
     const struct prefix_claim *claim = prefix_claims_find(&directory->claims, key, (uint32_t)number);
     slot->key_slot =
         (uint16_t)(1 + (claim != NULL ? SLOT_COUNT + (uint64_t)(claim - directory->claims.claims) : number));
+}
+
+/* The watched keys were unchanged when the EXEC began, and undoing it has given them these versions. */
+static void note_straying(struct slot *slot, struct span versions)
+{
+    struct command command = {0};
+    struct span watched = {0}, key;
+    slot->key_slot = KEY_SLOT_DRIVEN;
+    (void)command_open(span_of(slot->bytes, slot->size), &command);
+    while (command_unwrap(&command, &command))
+        ;
+    if (command.op == OP_EXEC)
+        (void)argument_next(&command.arguments, &watched);
+    for (uint64_t version; versions.size >= 8 && kv_watched_next(&watched, &version, &key);)
+        memcpy(slot->bytes + (key.data - slot->bytes) - KV_WATCHED_HEAD_SIZE, span_take(&versions, 8), 8);
 }
 
 /* Pushes must not stay behind an answer that is thrown away, or the next attempt's answer would show changes whose
@@ -216,6 +238,8 @@ bool defer_hears(struct connection *connection, uint32_t sequence, const struct 
                "nothing was executed, send it again");
         return true;
     }
+    if (tx_script_strays(answer->bytes))
+        note_straying(slot, span_from(answer->bytes, strlen(TX_SCRIPT_STRAYS)));
     connection->scatters = false;
     connection->gathers = false; /* what has gathered behind it goes shard by shard */
     connection->stretch = 0;
@@ -271,6 +295,8 @@ static bool spans_shards(struct connection *connection, uint32_t sequence)
 {
     const struct directory *directory = node_directory(connection->front->node);
     const struct slot *slot = connection_slot(connection, sequence);
+    if (slot->key_slot == KEY_SLOT_DRIVEN)
+        return true;
     return slot->op != OP_WATCH && !is_blocking(connection, sequence) &&
            tx_command_spans(directory, span_of(slot->bytes, slot->size));
 }
@@ -303,7 +329,7 @@ static bool hand_in(struct connection *connection, uint32_t sequence, bool alone
     else if (spans && connection->coordinator != NULL) /* such as SCRIPT LOAD after TX.BEGIN, at the first split */
         error = "TRYAGAIN the keys have just moved to shards; nothing was executed, send it again";
     else if (spans)
-        error = tx_span(connection, sequence, command);
+        error = (slot->key_slot == KEY_SLOT_DRIVEN ? tx_span_driven : tx_span)(connection, sequence, command);
     else if (read)
         error = hand_in_as_read(connection, sequence, command);
     else if (alone)

@@ -9,6 +9,7 @@
  *     tx_plan.c       from commands to steps
  *     tx_span.c       commands over several shards, as transactions by themselves
  *     tx_stages.c     those of them that have GUARD, or commands for all groups
+ *     tx_whole.c      such commands; scripts over several shards are in drive/
  *     stretch.c       pipelines over several shards
  *     batch.c         those as transactions, of several connections together
  *     tx_cut.c        commands that are executed key by key
@@ -64,6 +65,8 @@ enum front_outcome tx_span_encoded(struct front_call *call, struct span command)
  * SLOT_UPDATE or SLOT_ERRAND, and nothing else of its connection is with the node. Returns NULL, and then the caller
  * counts the request as pending; or an error's text, and then nothing was begun. A blocking command does not wait. */
 const char *tx_span(struct connection *connection, uint32_t sequence, struct span command);
+/* The same for a command whose script has strayed from its shard (drive/drive.h). */
+const char *tx_span_driven(struct connection *connection, uint32_t sequence, struct span command);
 
 /* stretch.c */
 /* May a command of that kind be part of a stretch? `spec` may be NULL. */

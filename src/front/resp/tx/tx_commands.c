@@ -35,8 +35,11 @@ static const char *plan_call(struct coordinator *coordinator, const struct front
     coordinator->may_write |= call->spec->kind != COMMAND_READ;
     if (front_encoded_size(&call->words, 1) > call->front->access.command_bytes_max)
         return "ERR command larger than the limit command_bytes_max";
-    return front_encode_call(command, call) ? plan_commands(coordinator, buffer_span(command), (struct span){0})
-                                            : no_memory;
+    if (!front_encode_call(command, call))
+        return no_memory;
+    coordinator->lessons.drive.drives = coordinator->depth > 0 && drive_is_needed(coordinator, buffer_span(command));
+    return (coordinator->lessons.drive.drives ? stages_begin : plan_commands)(coordinator, buffer_span(command),
+                                                                              (struct span){0});
 }
 
 /* ---- whole ones ---- */

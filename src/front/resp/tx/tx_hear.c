@@ -45,13 +45,18 @@ const char *coordinator_take_step(struct coordinator *coordinator, const struct 
     return NULL;
 }
 
+static bool may_repeat(struct coordinator *coordinator, struct span error)
+{
+    return (tx_text_begins(error, TX_ERROR_STRAYS) || tx_text_begins(error, TX_ERROR_ENDED)) &&
+           await_left_ms(&coordinator->front->access, &coordinator->patience) > 0;
+}
+
 /* A split refuses steps, and aborts the parts that are not prepared. No step is sent elsewhere: the transaction is
  * aborted, and its command is repeated as a new one for as long as its client's patience lasts. */
 static bool is_repeated(struct coordinator *coordinator, struct span error)
 {
     if (coordinator->whole.size == 0 || coordinator->outcome != 0 ||
-        (!tx_text_begins(error, TX_ERROR_STRAYS) && !tx_text_begins(error, TX_ERROR_ENDED)) ||
-        await_left_ms(&coordinator->front->access, &coordinator->patience) == 0)
+        !(coordinator->lessons.drive.drives ? drive_may_repeat : may_repeat)(coordinator, error))
         return false;
     coordinator->repeats = true;
     coordinator_abort(coordinator);
@@ -168,6 +173,33 @@ static void repeat_at(struct coordinator *coordinator, uint32_t keeper)
     coordinator_abort(coordinator);
 }
 
+/* In a transaction that stays open the step has only that script, and it has changed nothing. */
+static const char *drive_in_place(struct coordinator *coordinator, struct party *party)
+{
+    struct buffer step = party->commands;
+    struct span rest = buffer_span(&step), script = {0};
+    party->commands = (struct buffer){.heap = step.heap};
+    (void)argument_next(&rest, &script);
+    const char *error = stages_begin(coordinator, script, (struct span){0});
+    buffer_free(&step);
+    coordinator_list(coordinator);
+    return error;
+}
+
+/* A script of the step needs keys of other shards. */
+static void drive_instead(struct coordinator *coordinator, struct party *party)
+{
+    const char *error = "TRYAGAIN the keys have just moved to shards; nothing was executed, send it again";
+    coordinator->lessons.drive.drives = coordinator->repeats = coordinator->whole.size > 0;
+    if (coordinator->repeats) {
+        coordinator_abort(coordinator);
+        return;
+    }
+    coordinator->lessons.drive.drives = coordinator->depth > 0;
+    if (coordinator->depth == 0 || (error = drive_in_place(coordinator, party)) != NULL)
+        coordinator_fail(coordinator, span_string(error));
+}
+
 /* The step was executed, but its answer was dropped. After a decision, the home tells the other groups the outcome. */
 static void lose_values(struct coordinator *coordinator, const struct move *move)
 {
@@ -186,7 +218,9 @@ void coordinator_hear(struct coordinator *coordinator, const struct answer *answ
     struct span value = front_explain_unknown(answer->bytes);
     const char *error = NULL;
     if (answer->kind == ANSWER_VALUE && await_is_deferred(value)) {
-        if (await_room_needed(value) > 0)
+        if (tx_script_strays(value))
+            drive_instead(coordinator, &coordinator->parties[move->party]);
+        else if (await_room_needed(value) > 0)
             widen(coordinator, await_room_needed(value));
         else
             coordinator_list(coordinator);
@@ -221,6 +255,10 @@ void coordinator_hear(struct coordinator *coordinator, const struct answer *answ
         /* This is a gateway, or the step was waiting for a remote group's level when this node got a copy, which took
          * it at once. */
         coordinator_fail(coordinator, span_string(COORDINATOR_ERROR_LEVEL));
+    } else if (tx_text_begins(value, "-" TX_ERROR_MALFORMED) && coordinator->lessons.drive.drives) {
+        coordinator_fail(
+            coordinator,
+            span_string("TRYAGAIN a group of the script has not reached level 11 yet; nothing was executed"));
     } else if (value.data[0] == '-') {
         coordinator_fail(coordinator, span_of(value.data + 1, value.size - 3));
     } else if (value.data[0] != '*') {

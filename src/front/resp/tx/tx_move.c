@@ -51,15 +51,16 @@ static bool encode_step(const struct coordinator *coordinator, const struct move
 {
     const struct party *party = &coordinator->parties[move->party];
     const struct tx_head head = head_of(coordinator, move);
-    uint8_t bytes[TX_HEAD_SIZE], numbers[4 * (FRONT_GROUPS_MAX + TX_OUTSIDERS_MAX)];
+    uint8_t bytes[TX_HEAD_SIZE + TX_DRIVEN_SIZE], numbers[4 * (FRONT_GROUPS_MAX + TX_OUTSIDERS_MAX)];
     struct span others = span_of(numbers, list_others(coordinator, move, numbers));
+    size_t head_size = TX_HEAD_SIZE + drive_extend_head(coordinator, bytes + TX_HEAD_SIZE);
     tx_head_store(bytes, &head);
     if (move->flags == MOVE_TOLD)
         return access_compose(out, OP_TX_TOLD, (struct span[]){{bytes, TX_ID_SIZE}, others}, 2);
     uint16_t flags = front_memory_flags(coordinator->front, party->group);
     bool only_locks = (move->flags & TX_KEEPS) != 0;
     bool whole = command_begin(out, OP_TX_STEP, flags, 4 + (only_locks ? 0 : party->count)) == 0 &&
-                 command_argument(out, span_of(bytes, sizeof bytes)) && command_argument(out, others) &&
+                 command_argument(out, span_of(bytes, head_size)) && command_argument(out, others) &&
                  command_argument(out, buffer_span(&party->watched)) &&
                  command_argument(out, buffer_span(only_locks ? &coordinator->kept : &party->parcel)) &&
                  (only_locks || buffer_append(out, party->commands.data, party->commands.size));

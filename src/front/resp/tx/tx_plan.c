@@ -159,11 +159,12 @@ const char *plan_involve_all_of(struct coordinator *coordinator, struct command 
     return error;
 }
 
-/* The record of ONCE is made of whole answers, so nothing is cut under a token. */
+/* The record of ONCE is made of whole answers, so nothing is cut under a token, unless a driven job joins the
+ * pieces before it commits. */
 static enum join join_of(const struct coordinator *coordinator, const struct command *command)
 {
-    return shards_hide_groups(coordinator->front) && !coordinator_has_token(coordinator) ? cut_join_of(command)
-                                                                                         : JOIN_NOT;
+    bool may_cut = !coordinator_has_token(coordinator) || coordinator->lessons.drive.drives;
+    return shards_hide_groups(coordinator->front) && may_cut ? cut_join_of(command) : JOIN_NOT;
 }
 
 struct survey {

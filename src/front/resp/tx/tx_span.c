@@ -24,7 +24,10 @@ static bool take_token(struct once *once, struct command *command)
 
 static const char *plan(struct coordinator *coordinator, struct span commands, struct span watched)
 {
-    return (stages_are_needed(commands) ? stages_begin : plan_commands)(coordinator, commands, watched);
+    bool *drives = &coordinator->lessons.drive.drives;
+    *drives = *drives || drive_is_needed(coordinator, commands);
+    coordinator->seniority = *drives; /* transactions that stay open yield to it */
+    return (*drives || stages_are_needed(commands) ? stages_begin : plan_commands)(coordinator, commands, watched);
 }
 
 static const char *plan_exec(struct coordinator *coordinator, struct span arguments)
@@ -68,6 +71,14 @@ const char *tx_span(struct connection *connection, uint32_t sequence, struct spa
 {
     connection->front->access.handed_in = true;
     return span_begin(connection, sequence, command, NULL);
+}
+
+const char *tx_span_driven(struct connection *connection, uint32_t sequence, struct span command)
+{
+    struct lessons lessons = coordinator_no_lessons(connection->front->heap);
+    lessons.drive.drives = true;
+    connection->front->access.handed_in = true;
+    return span_begin(connection, sequence, command, &lessons);
 }
 
 /* The keys that a pattern makes have one slot if it has a hash tag before its star. */

@@ -7,11 +7,11 @@
  * A command under GUARD runs without its guard, in parts that make readers wait (TX_GUARDED). A later stage checks the
  * tokens in the shards of their locks. A lease that has ended never comes back, so all tokens held at the first check,
  * and that is when the transaction takes effect. If a token is stale, the transaction is repeated without the commands
- * that it guards. */
-#include "front/resp/shards/join.h"
+ * that it guards.
+ *
+ * In a job whose scripts the front drives, each script has stages of its own (drive/drive.h). */
 #include "front/resp/tx/coordinator.h"
 #include "service/kv/once/kv_once.h"
-#include "service/directory/directory_transfers.h"
 
 static const char no_memory[] = "OOM no memory left to hold the request";
 
@@ -24,13 +24,6 @@ bool stages_are_needed(struct span commands)
 }
 
 /* ---- guards ---- */
-
-static struct command unguarded(struct command command)
-{
-    while (command_unwrap(&command, &command))
-        ;
-    return command;
-}
 
 /* What identifies the check of a GUARD: its lock and its token, as two arguments. */
 static struct span lock_and_token(const struct command *guard)
@@ -105,6 +98,7 @@ static const char *plan_checks(struct coordinator *coordinator)
     struct stages *stages = &coordinator->stages;
     plan_clear(coordinator);
     stages->kind = STAGE_CHECKS;
+    drive_renew(coordinator);
     for (struct guards walk = guards_of(coordinator); guards_next(&walk);) {
         const char *error = plan_involve(coordinator, front_group_of_key(coordinator->front, lock_of(&walk.guard)));
         struct party *party = plan_party_of(coordinator, lock_of(&walk.guard));
@@ -130,90 +124,6 @@ static bool take_checks(struct coordinator *coordinator, struct span answers)
     return whole;
 }
 
-/* ---- commands for all groups ---- */
-
-static bool covers(const struct coordinator *coordinator, uint32_t party, uint16_t op)
-{
-    return coordinator->parties[party].held &&
-           (plan_is_shard(coordinator, party) || front_covers_prefix_groups(coordinator->front, op));
-}
-
-static const char *hold(struct coordinator *coordinator, uint32_t group, uint32_t end_slot)
-{
-    const char *error = plan_involve(coordinator, group);
-    if (error == NULL) {
-        plan_party_in(coordinator, group)->held = true;
-        plan_party_in(coordinator, group)->end_slot = (uint16_t)end_slot;
-    }
-    return error;
-}
-
-/* Each shard checks that its slots end where this node believes, so no shard can be missed. */
-static const char *hold_ranges(struct coordinator *coordinator, const struct directory *directory)
-{
-    const char *error = NULL;
-    for (uint32_t end = 1; error == NULL && end <= SLOT_COUNT; end++)
-        if (end == SLOT_COUNT || directory_slot_owner(directory, end) != directory_slot_owner(directory, end - 1))
-            error = hold(coordinator, directory_slot_owner(directory, end - 1), end);
-    return error;
-}
-
-static const char *hold_listed_shards(struct coordinator *coordinator, const struct directory *directory)
-{
-    const char *error = NULL;
-    for (uint32_t i = 0; error == NULL && i <= directory->count; i++) {
-        uint32_t group = i > 0 ? directory->groups[i - 1].number : 0;
-        if (directory_may_own_slots(directory, group))
-            error = hold(coordinator, group, tx_transfers_known(directory_shard_of(directory, group)->transfer));
-    }
-    return error;
-}
-
-static const char *hold_groups_of(struct coordinator *coordinator, uint16_t op)
-{
-    const struct directory *directory = node_directory(coordinator->front->node);
-    bool has_transfers = directory->latest_transfer != 0;
-    const char *error = tx_is_over_database(op)
-                            ? NULL
-                            : hold(coordinator, 0, has_transfers ? tx_transfers_known(directory->first.transfer) : 0);
-    if (error == NULL && !coordinator->stages.holds_shards)
-        error = has_transfers ? hold_listed_shards(coordinator, directory) : hold_ranges(coordinator, directory);
-    coordinator->stages.holds_shards = true;
-    for (uint32_t i = 0; error == NULL && i < directory->count; i++)
-        if (front_group_has_keys(&directory->groups[i]) && front_covers_prefix_groups(coordinator->front, op))
-            error = hold(coordinator, directory->groups[i].number, SLOT_COUNT);
-    return error;
-}
-
-static bool deal_to_all(struct coordinator *coordinator, struct span commands)
-{
-    for (struct command command; command_next(&commands, &command);) {
-        for (uint32_t i = 0; i < coordinator->party_count; i++) {
-            struct party *party = &coordinator->parties[i];
-            if (!covers(coordinator, i, command.op))
-                continue;
-            if (!command_argument(&party->commands, command.whole))
-                return false;
-            party->count++;
-        }
-    }
-    return true;
-}
-
-static void join_from_all(struct coordinator *coordinator, struct span commands, struct buffer *out)
-{
-    struct span answers[FRONT_GROUPS_MAX];
-    for (uint32_t i = 0; i < coordinator->party_count; i++)
-        coordinator->parties[i].answers_taken = 0;
-    for (struct command command; command_next(&commands, &command);) {
-        uint32_t count = 0;
-        for (uint32_t i = 0; i < coordinator->party_count; i++)
-            if (covers(coordinator, i, command.op))
-                answers[count++] = cut_take_answer(&coordinator->parties[i]);
-        join_from_groups(command.op, answers, count, coordinator->id.number + commands.size, out);
-    }
-}
-
 /* ---- stages ---- */
 
 static struct span present_commands(const struct stages *stages)
@@ -225,7 +135,7 @@ static struct span present_commands(const struct stages *stages)
 static bool strip(const struct coordinator *coordinator, struct span commands, struct buffer *out)
 {
     for (struct command command; command_next(&commands, &command);) {
-        struct span bytes = unguarded(command).whole;
+        struct span bytes = command_innermost(command).whole;
         if (!tx_is_for_all_groups(command.op) && known_refusal(coordinator, command).size == 0 &&
             !buffer_append(out, bytes.data, bytes.size))
             return false;
@@ -233,14 +143,30 @@ static bool strip(const struct coordinator *coordinator, struct span commands, s
     return true;
 }
 
-/* Moves on to the next commands that are all of one kind. */
-static void advance(struct stages *stages)
+static struct command present_script(const struct stages *stages)
 {
+    struct command command = {0};
+    (void)command_open(present_commands(stages), &command);
+    return command_innermost(command);
+}
+
+static enum stage_kind kind_of(const struct coordinator *coordinator, struct command command)
+{
+    if (coordinator->lessons.drive.drives && drive_is_script(command_innermost(command)) &&
+        known_refusal(coordinator, command).size == 0)
+        return STAGE_SCRIPT;
+    return tx_is_for_all_groups(command.op) ? STAGE_ALL_GROUPS : STAGE_KEYS;
+}
+
+/* Moves on to the next commands that are all of one kind, or to the next script. */
+static void advance(struct coordinator *coordinator)
+{
+    struct stages *stages = &coordinator->stages;
     struct span rest = span_from(buffer_span(&stages->commands), stages->end);
     stages->begin = stages->end;
     for (struct command command; command_next(&rest, &command); stages->end += command.whole.size) {
-        enum stage_kind kind = tx_is_for_all_groups(command.op) ? STAGE_ALL_GROUPS : STAGE_KEYS;
-        if (stages->end > stages->begin && kind != stages->kind)
+        enum stage_kind kind = kind_of(coordinator, command);
+        if (stages->end > stages->begin && (kind != stages->kind || kind == STAGE_SCRIPT))
             return;
         stages->kind = kind;
     }
@@ -259,14 +185,18 @@ static const char *plan_next_commands(struct coordinator *coordinator, struct sp
 {
     struct stages *stages = &coordinator->stages;
     struct buffer stripped = {.heap = coordinator->front->heap};
-    advance(stages);
+    bool drives = coordinator->lessons.drive.drives;
+    advance(coordinator);
     bool commits = stages->end == stages->commands.size && !stages->guarded && !coordinator_has_token(coordinator) &&
-                   !adds_libraries(coordinator);
+                   !adds_libraries(coordinator) && !drives;
     plan_clear(coordinator);
-    bool whole = stages->kind == STAGE_ALL_GROUPS ? deal_to_all(coordinator, present_commands(stages))
+    if (stages->kind == STAGE_SCRIPT)
+        return drive_begin_script(coordinator, present_script(stages), watched);
+    bool whole = stages->kind == STAGE_ALL_GROUPS ? whole_deal(coordinator, present_commands(stages))
                                                   : strip(coordinator, present_commands(stages), &stripped);
     for (uint32_t i = 0; i < coordinator->party_count; i++)
-        coordinator->parties[i].involved = commits || stages->begin == 0 || stripped.size == 0;
+        coordinator->parties[i].involved = commits || (stages->begin == 0 && !drives) || stripped.size == 0;
+    drive_renew(coordinator);
     const char *error = whole ? plan_stage(coordinator, buffer_span(&stripped), watched, commits) : no_memory;
     buffer_free(&stripped);
     return error;
@@ -286,19 +216,23 @@ static const char *find_parties(struct coordinator *coordinator)
     rest = buffer_span(&coordinator->stages.commands);
     for (struct command command; error == NULL && command_next(&rest, &command);)
         if (tx_is_for_all_groups(command.op))
-            error = hold_groups_of(coordinator, command.op);
+            error = whole_hold_groups(coordinator, command.op);
     return error;
 }
 
 const char *stages_begin(struct coordinator *coordinator, struct span commands, struct span watched)
 {
     struct stages *stages = &coordinator->stages;
+    buffer_clear(&stages->commands);
+    stages->begin = stages->end = stages->answer_count = 0;
     if (!buffer_append(&stages->commands, commands.data, commands.size))
         return no_memory;
     struct guards walk = guards_of(coordinator);
     stages->guarded = guards_next(&walk);
     const char *error = find_parties(coordinator);
-    return error != NULL ? error : plan_next_commands(coordinator, watched);
+    if (error != NULL)
+        return error;
+    return (drive_locks_first(coordinator) ? drive_plan_locks : plan_next_commands)(coordinator, watched);
 }
 
 /* Adds the answers of a stage of commands to those of the earlier stages. */
@@ -320,7 +254,7 @@ static bool take_stage(struct coordinator *coordinator)
     struct buffer joined = {.heap = coordinator->front->heap};
     enum stage_kind kind = coordinator->stages.kind;
     if (kind == STAGE_ALL_GROUPS)
-        join_from_all(coordinator, present_commands(&coordinator->stages), &joined);
+        whole_join(coordinator, present_commands(&coordinator->stages), &joined);
     else
         cut_join_all(coordinator, &joined);
     bool whole = (kind == STAGE_CHECKS ? take_checks : take_answers)(coordinator, buffer_span(&joined));
@@ -353,8 +287,22 @@ static const char *plan_next(struct coordinator *coordinator)
         return plan_next_commands(coordinator, (struct span){0});
     if (stages->guarded && stages->kind != STAGE_CHECKS)
         return plan_checks(coordinator);
-    plan_commit(coordinator);
+    drive_renew(coordinator);
+    if (coordinator->depth == 0) {
+        plan_commit(coordinator);
+    } else { /* it was a script of a transaction that stays open */
+        plan_clear(coordinator);
+        coordinator->lessons.drive.drives = false;
+        coordinator->drive.time_ns = 0;
+    }
     return present_answers(coordinator) ? NULL : no_memory;
+}
+
+static const char *end_stage(struct coordinator *coordinator)
+{
+    if (coordinator->stages.kind == STAGE_SCRIPT)
+        return drive_go_on(coordinator, present_script(&coordinator->stages));
+    return coordinator->stages.kind == STAGE_LOCKS || take_stage(coordinator) ? NULL : no_memory;
 }
 
 struct span stages_go_on(struct coordinator *coordinator)
@@ -365,15 +313,17 @@ struct span stages_go_on(struct coordinator *coordinator)
         return (struct span){0};
     }
     coordinator->move = 0;
-    if (!take_stage(coordinator))
-        return span_string(no_memory);
+    const char *error = end_stage(coordinator);
+    if (error != NULL || coordinator->drive.script != NULL)
+        return error != NULL ? span_string(error) : (struct span){0};
     struct span answers = buffer_span(&coordinator->stages.answers);
     if ((coordinator->once.of_script && once_reply_asks_again(answers)) ||
         (adds_libraries(coordinator) && tx_text_begins(answers, "-")))
         return span_of(answers.data + 1, answers.size - strlen("-\r\n"));
     uint32_t held = coordinator->party_count;
-    const char *error = coordinator->repeats ? NULL : plan_next(coordinator);
-    if (coordinator->party_count > held) /* an heir would be taken out of its order, which can deadlock */
+    bool may_wait = !coordinator->lessons.drive.drives;
+    error = coordinator->repeats ? NULL : plan_next(coordinator);
+    if (may_wait && coordinator->party_count > held) /* an heir would be taken out of its order, which can deadlock */
         error = TX_ERROR_STRAYS;
     return error != NULL ? span_string(error) : (struct span){0};
 }

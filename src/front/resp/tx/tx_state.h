@@ -22,7 +22,8 @@ struct batches {
 struct tx_front {
     struct coordinators coordinators;
     struct batches batches;
-    struct outside *outside; /* tx/outside.c; NULL: there are no participants */
+    size_t paused_script_bytes; /* drive/drive_script.c */
+    struct outside *outside;    /* tx/outside.c; NULL: there are no participants */
 };
 
 static inline struct tx_front *tx_of(const struct front *front)

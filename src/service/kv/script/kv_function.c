@@ -29,10 +29,16 @@ static void call_function(lua_State *lua)
     script_invoke(lua, 2);
 }
 
+bool script_begin_function(struct script *script)
+{
+    script->job.prepare = script_library_prepare;
+    script->job.act = call_function;
+    return script_count_keys(script, "ERR Bad number of keys provided");
+}
+
 void kv_fcall(struct kv_call *call)
 {
-    struct script script = {
-        .job = {.prepare = script_library_prepare, .act = call_function}, .call = call, .name = kv_call_next(call)};
+    struct script script = {.call = call, .name = kv_call_next(call)};
     uint8_t lower[SCRIPT_NAME_SIZE_MAX];
     struct span function;
     if (!script_row_get(call->kv, FUNCTIONS, script_lower(script.name, lower), &function) ||
@@ -41,7 +47,7 @@ void kv_fcall(struct kv_call *call)
         return;
     }
     script.flags = (unsigned)item_key_number(function, 0, 1);
-    if (script_count_keys(&script, "ERR Bad number of keys provided"))
+    if (script_begin_function(&script))
         script_run(&script);
 }
 

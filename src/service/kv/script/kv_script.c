@@ -107,6 +107,13 @@ static void evaluate(lua_State *lua)
     script_invoke(lua, 0);
 }
 
+bool script_begin_eval(struct script *script)
+{
+    script->job.prepare = prepare;
+    script->job.act = evaluate;
+    return script_count_keys(script, KV_ERROR_INTEGER);
+}
+
 /* A stored source is data like any other. */
 static bool may_keep(const struct kv_call *call, struct span source)
 {
@@ -119,9 +126,8 @@ void kv_eval(struct kv_call *call)
     uint8_t sha[SCRIPT_SHA_SIZE];
     struct span source = kv_call_next(call), known;
     script_sha(source, sha);
-    struct script script = {
-        .job = {.source = source, .prepare = prepare, .act = evaluate}, .call = call, .name = span_of(sha, sizeof sha)};
-    if (!script_count_keys(&script, KV_ERROR_INTEGER) || !read_flags(&script))
+    struct script script = {.job.source = source, .call = call, .name = span_of(sha, sizeof sha)};
+    if (!script_begin_eval(&script) || !read_flags(&script))
         return;
     script_run(&script);
     if (script.began && may_keep(call, source) && kv_meter_has_room(call->kv, source.size) &&
@@ -136,8 +142,8 @@ void kv_eval_ro(struct kv_call *call)
 
 void kv_evalsha(struct kv_call *call)
 {
-    struct script script = {.job = {.prepare = prepare, .act = evaluate}, .call = call, .name = kv_call_next(call)};
-    if (script.name.size == SCRIPT_SHA_SIZE && !script_count_keys(&script, KV_ERROR_INTEGER))
+    struct script script = {.call = call, .name = kv_call_next(call)};
+    if (script.name.size == SCRIPT_SHA_SIZE && !script_begin_eval(&script))
         return;
     if (!source_find(call->kv, script.name, &script.job.source))
         kv_call_error(call, NO_SCRIPT);

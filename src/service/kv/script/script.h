@@ -37,8 +37,9 @@ struct script {
 
     uint32_t db;
     bool resp3;
-    bool runs;  /* it is executed, not just loaded */
-    bool joins; /* it is part of a transaction, which is undone with it */
+    bool runs;      /* it is executed, not just loaded */
+    bool joins;     /* it is part of a transaction, which is undone with it */
+    bool is_driven; /* it runs at a front (script_driven.h) */
     bool began, wrote;
     bool has_key;                         /* it has named one of its own shard */
     bool follows;                         /* it was ended to run in the shard of its first key, */
@@ -89,6 +90,9 @@ static inline int64_t script_integer(double number)
 bool script_count_keys(struct script *script, const char *error);
 /* Does the job, under the budgets of the settings. */
 bool script_work(struct script *script);
+/* What that does before the job, and after it. */
+void script_set_budgets(struct script *script);
+void script_answer_end(struct script *script, enum script_end end);
 /* The same for one that runs commands: heeds its flags, and takes back what it did when it is over a budget. */
 void script_run(struct script *script);
 /* Ends the job unless it can hold so many bytes more. */
@@ -99,6 +103,19 @@ bool script_compile(lua_State *lua, struct span source, const char *name, const 
 /* For `act`: pushes the table of keys and that of arguments; calls a function with its arguments and answers. */
 void script_push_arguments(lua_State *lua);
 void script_invoke(lua_State *lua, int argument_count);
+
+/* --- kv_script.c and kv_function.c --- */
+
+/* These give the job its functions, and take the number of keys. False after an answered error. */
+bool script_begin_eval(struct script *script);
+bool script_begin_function(struct script *script);
+
+/* --- script_driven.c --- */
+
+/* An `act` that answers with the script's description. */
+void script_describe(lua_State *lua);
+/* Returns when the front has appended the command's answer to the call's. */
+void script_relay(struct script *script, const struct command *command);
 
 /* --- script_text.c --- */
 

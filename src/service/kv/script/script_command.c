@@ -6,6 +6,7 @@
 #include "service/kv/kv_rules.h"
 #include "service/kv/script/script.h"
 #include "service/kv/tx/tx.h"
+#include "service/kv/tx/tx_driven.h"
 
 enum { STEPS_PER_COMMAND = 64, STEPS_PER_ARGUMENT = 16 };
 
@@ -167,8 +168,12 @@ static const char *check_keys(struct script *script, const struct command_spec *
 {
     const struct directory *directory = script->call->kv->directory;
     const struct kv_shard *shard = &script->call->kv->shard;
-    if (!shard->has_range && (directory != NULL ? directory->prefix_count == 0 : script->borders.size == 0))
+    if (script->is_driven ||
+        (!shard->has_range && (directory != NULL ? directory->prefix_count == 0 : script->borders.size == 0)))
         return NULL;
+    if (((spec->key_flags & KEYS_OF_ALL_GROUPS) != 0 || (spec->parent == OP_PUBSUB && shard->group != 0)) &&
+        driven_may_take_script(script->call))
+        script_stop(SCRIPT_STRAYED);
     if ((spec->key_flags & KEYS_OF_ALL_GROUPS) != 0)
         return shard->has_range ? "CROSSGROUP a script runs in one shard, so it cannot call a command over a whole "
                                   "database; send that command alone, or in a MULTI"
@@ -234,7 +239,10 @@ static void execute(struct script *script, const struct command_spec *spec, cons
         script->writes = crc32c(script->writes, command->whole.data, command->whole.size);
     }
     if (spec->kind != COMMAND_FRONT) {
-        kv_execute(&inner, command);
+        if (script->is_driven)
+            script_relay(script, command);
+        else
+            kv_execute(&inner, command);
         return;
     }
     inner.spec = spec;
@@ -292,6 +300,14 @@ static uint64_t execute_metered(struct script *script, const struct command_spec
     return 0;
 }
 
+/* Only when SORT has run is it known which keys its patterns name. */
+static void stop_if_sort_strayed(const struct script *script, const struct command_spec *spec, struct span answer)
+{
+    if ((spec->op == OP_SORT || spec->op == OP_SORT_RO) && script_take_prefix(&answer, "-CROSSGROUP") &&
+        driven_may_take_script(script->call))
+        script_stop(SCRIPT_STRAYED);
+}
+
 static bool execute_and_push(lua_State *lua, const struct command_spec *spec, const struct command *command)
 {
     struct script *script = script_now();
@@ -313,6 +329,7 @@ static bool execute_and_push(lua_State *lua, const struct command_spec *spec, co
     count_memory(script, spec, bytes_before);
     count_moved(script, bytes_before, kept_before);
     script_need(script, answer.size);
+    stop_if_sort_strayed(script, spec, answer);
     script_push_reply(lua, answer, script->resp3);
     uint64_t paid = script->job.steps - steps_before; /* for the bytes of data and answer, which were counted too */
     script_spend(!metered ? script_range_steps(script, command, answer) : counted > paid ? counted - paid : 0);

@@ -8,6 +8,7 @@
 
 #include "base/crc32c.h"
 #include "base/panic.h"
+#include "service/kv/script/script_stack.h"
 
 enum {
     IMAGES_SIZE = 32 << 20, /* when they fill this, all are forgotten */
@@ -43,11 +44,12 @@ struct machine {
     locale_t locale;
     struct script_job *job;
     enum script_end end;
-    bool swollen; /* the job went beyond RESIDENT_SIZE */
+    bool swollen; /* a job has gone beyond RESIDENT_SIZE */
     jmp_buf exit;
     const struct image *lists[IMAGE_LISTS];
     size_t images_size;
     _Alignas(64) uint8_t images[IMAGES_SIZE];
+    struct script_stack stack;
 };
 
 static _Thread_local struct machine *machine;
@@ -94,7 +96,7 @@ static void machine_suit(const struct script_job *job)
     if (machine != NULL)
         machine_free(machine);
     void *memory = map_aligned(arena_size + sizeof *machine);
-    invariant(memory != NULL, "SCRIPT-MACHINE the process has address space for script-max-memory and 32 MiB more");
+    invariant(memory != NULL, "SCRIPT-MACHINE the process has address space for script-max-memory and 37 MiB more");
     machine = (void *)((uint8_t *)memory + arena_size);
     machine->arena = memory;
     machine->heap = (void *)machine->arena->heap;
@@ -116,6 +118,12 @@ void script_stop(enum script_end end)
 {
     machine->end = end;
     _longjmp(machine->exit, 1);
+}
+
+void script_pause(void)
+{
+    machine->end = SCRIPT_PAUSED;
+    script_stack_leave(&machine->stack);
 }
 
 void script_spend(uint64_t steps)
@@ -287,17 +295,87 @@ static __attribute__((noinline)) void work_until_stopped(void)
         work(machine->job);
 }
 
-enum script_end script_machine_run(struct script_job *job)
+/* Returns the locale of the program. */
+static locale_t take_job(struct script_job *job)
 {
     machine_suit(job);
     machine->job = job;
     machine->end = SCRIPT_DONE;
-    machine->swollen = false;
-    locale_t of_program = uselocale(machine->locale);
-    work_until_stopped();
+    return uselocale(machine->locale);
+}
+
+static enum script_end leave_job(locale_t of_program)
+{
     (void)uselocale(of_program);
-    if (machine->swollen)
+    if (machine->swollen && machine->end != SCRIPT_PAUSED) {
         (void)madvise((uint8_t *)machine->arena + RESIDENT_SIZE, machine->arena_size - RESIDENT_SIZE, MADV_DONTNEED);
+        machine->swollen = false;
+    }
     machine->job = NULL;
     return machine->end;
+}
+
+enum script_end script_machine_run(struct script_job *job)
+{
+    locale_t of_program = take_job(job);
+    work_until_stopped();
+    return leave_job(of_program);
+}
+
+/* --- a job that pauses --- */
+
+/* The bytes of the arena and those of the stack follow it. */
+struct pause {
+    struct machine *machine, **variable; /* the stack may hold both addresses */
+    size_t arena_size;
+    jmp_buf exit;
+};
+
+static void work_on_second_stack(void)
+{
+    script_stack_arrive(&machine->stack);
+    work_until_stopped();
+    script_stack_end(&machine->stack);
+}
+
+static void save_if_paused(struct buffer *paused)
+{
+    if (machine->end != SCRIPT_PAUSED)
+        return;
+    struct pause pause = {
+        .machine = machine, .variable = &machine, .arena_size = sizeof(struct arena) + heap_extent(machine->heap)};
+    struct span stack = script_stack_saved(&machine->stack);
+    memcpy(pause.exit, machine->exit, sizeof pause.exit);
+    buffer_clear(paused);
+    if (!buffer_reserve(paused, sizeof pause + pause.arena_size + stack.size) ||
+        !buffer_append(paused, &pause, sizeof pause) || !buffer_append(paused, machine->arena, pause.arena_size) ||
+        !buffer_append(paused, stack.data, stack.size))
+        machine->end = SCRIPT_OUT_OF_MEMORY;
+}
+
+enum script_end script_machine_start(struct script_job *job, struct buffer *paused)
+{
+    locale_t of_program = take_job(job);
+    script_stack_start(&machine->stack, work_on_second_stack);
+    save_if_paused(paused);
+    return leave_job(of_program);
+}
+
+enum script_end script_machine_resume(struct script_job *job, struct buffer *paused)
+{
+    struct pause pause;
+    locale_t of_program = take_job(job);
+    memcpy(&pause, paused->data, sizeof pause);
+    if (pause.machine != machine || pause.variable != &machine) {
+        machine->end = SCRIPT_DISPLACED;
+        return leave_job(of_program);
+    }
+    size_t stack_at = sizeof pause + pause.arena_size;
+    memcpy(machine->arena, paused->data + sizeof pause, pause.arena_size);
+    memcpy(machine->exit, pause.exit, sizeof pause.exit);
+    machine->steps_max = job->steps_max;
+    machine->swollen |= pause.arena_size > RESIDENT_SIZE;
+    script_stack_resume(&machine->stack, span_of(paused->data + stack_at, paused->size - stack_at));
+    save_if_paused(paused);
+    return leave_job(of_program);
 }

@@ -24,6 +24,8 @@ enum script_end {
     SCRIPT_HINDERED, /* by a transaction's lock */
     SCRIPT_STRAYED,  /* to a key of another shard */
     SCRIPT_STOPPED,  /* one of its commands was (kv_meter.h) */
+    SCRIPT_PAUSED,
+    SCRIPT_DISPLACED, /* it was paused on a machine that is no longer at the same address */
 };
 
 struct script_job {
@@ -44,6 +46,10 @@ struct script_job {
 };
 
 enum script_end script_machine_run(struct script_job *job);
+/* The same for a job that may pause. Its arena and its C stack are then copied to `paused`, so the machine is free for
+ * other jobs, and a paused job is ended by just forgetting it. Whatever the job points to must stay in its place. */
+enum script_end script_machine_start(struct script_job *job, struct buffer *paused);
+enum script_end script_machine_resume(struct script_job *job, struct buffer *paused);
 
 /* Fills a new Lua with what all sources find (script_globals.c). */
 void script_globals_open(lua_State *lua);
@@ -52,6 +58,7 @@ void script_globals_open(lua_State *lua);
 
 struct script_job *script_job(void);
 _Noreturn void script_stop(enum script_end end);
+void script_pause(void);
 void script_spend(uint64_t steps);
 /* As realloc, in the arena; a size of 0 frees. */
 void *script_resize(void *block, size_t size);

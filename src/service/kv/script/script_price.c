@@ -105,7 +105,7 @@ static uint64_t units_max(const struct command *command)
 uint64_t script_command_steps(const struct script *script, const struct command_spec *spec,
                               const struct command *command)
 {
-    if ((spec->flags & CMD_FAST) != 0 && spec->op != OP_RENAMENX && spec->op != OP_MOVE)
+    if (script->is_driven || ((spec->flags & CMD_FAST) != 0 && spec->op != OP_RENAMENX && spec->op != OP_MOVE))
         return 0;
     for (const struct price *price = prices; price < prices + sizeof prices / sizeof prices[0]; price++) {
         if (memcmp(price->name, spec->name, 3) != 0 || strcmp(price->name, spec->name) != 0)
@@ -142,7 +142,8 @@ uint64_t script_range_steps(const struct script *script, const struct command *c
 {
     enum { STEPS_PER_STORED = 32, SEARCHED_PER_STEP = 128 };
     int64_t number;
-    if ((command->op != OP_BITCOUNT && command->op != OP_BITPOS && command->op != OP_ZRANGESTORE) ||
+    if (script->is_driven ||
+        (command->op != OP_BITCOUNT && command->op != OP_BITPOS && command->op != OP_ZRANGESTORE) ||
         answer.data[0] != ':' || !number_parse_i64(span_of(answer.data + 1, answer.size - strlen(":\r\n")), &number))
         return 0;
     return command->op == OP_ZRANGESTORE ? STEPS_PER_STORED * (uint64_t)number

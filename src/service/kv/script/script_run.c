@@ -5,6 +5,7 @@
 #include "service/kv/kv_meter.h"
 #include "service/kv/script/script.h"
 #include "service/kv/shard/kv_shard.h"
+#include "service/kv/tx/tx_driven.h"
 
 /* A user's name has no spaces. At a gateway, a space and the client's address follow it. */
 static void take_rights(struct script *script)
@@ -82,10 +83,10 @@ static uint64_t steps_taken(const struct script *script)
            (prepares ? job->prepare_steps + job->source.size : job->source.size / KV_BYTES_A_STEP);
 }
 
-bool script_work(struct script *script)
+void script_set_budgets(struct script *script)
 {
-    struct kv *kv = script->call->kv;
-    uint64_t work_before = kv->pool.usage.work, scratch = kv->memory.scratch;
+    const struct kv *kv = script->call->kv;
+    uint64_t scratch = kv->memory.scratch;
     script->job.prepare_steps_max = (uint64_t)kv->settings[KV_SCRIPT_STEPS];
     script->job.steps_max = kv->meter.running ? kv_meter_work_left(kv) : script->job.prepare_steps_max;
     if (kv->meter.running && script->job.steps_max > kv_meter_script_budget(kv))
@@ -95,11 +96,22 @@ bool script_work(struct script *script)
     if (scratch != 0 && scratch < script->job.bytes_max)
         script->job.bytes_max = scratch;
     script->undo_bytes_before = kv->undo.bytes;
-    enum script_end end = script_machine_run(&script->job);
-    kv->meter.may_cut = kv->meter.on_trial;
-    kv->meter.in_script = false;
-    kv->pool.usage.work = work_before + steps_taken(script);
-    if (end == SCRIPT_HINDERED || end == SCRIPT_STRAYED) {
+}
+
+/* One that cannot wait for a locked key, as in an EXEC, can do so when its front drives it. */
+static bool is_left_to_front(const struct script *script, enum script_end end)
+{
+    bool cannot_wait = end == SCRIPT_HINDERED && script->call->kv->tx.hindrance.kind == HINDERED_NOT;
+    return ((end == SCRIPT_STRAYED && !script->follows) || cannot_wait) && driven_may_take_script(script->call);
+}
+
+void script_answer_end(struct script *script, enum script_end end)
+{
+    struct kv *kv = script->call->kv;
+    if (is_left_to_front(script, end)) {
+        driven_take_script(kv);
+        (void)kv_call_failed(script->call, kv->meter.error);
+    } else if (end == SCRIPT_HINDERED || end == SCRIPT_STRAYED) {
         static const char strayed[] = "CROSSGROUP the script named a key of another shard, which is not among its "
                                       "KEYS; it was ended, and has changed nothing: declare the key";
         static const char hindered[] = "TRYAGAIN the script needs a key that it has not declared, and that a "
@@ -113,6 +125,18 @@ bool script_work(struct script *script)
     } else if (end != SCRIPT_DONE) {
         answer_over_budget(script, end == SCRIPT_OUT_OF_STEPS ? KV_SCRIPT_STEPS : KV_SCRIPT_MEMORY);
     }
+}
+
+bool script_work(struct script *script)
+{
+    struct kv *kv = script->call->kv;
+    uint64_t work_before = kv->pool.usage.work;
+    script_set_budgets(script);
+    enum script_end end = script_machine_run(&script->job);
+    kv->meter.may_cut = kv->meter.on_trial;
+    kv->meter.in_script = false;
+    kv->pool.usage.work = work_before + steps_taken(script);
+    script_answer_end(script, end);
     return end == SCRIPT_DONE;
 }
 
@@ -141,6 +165,8 @@ void script_run(struct script *script)
     script->db = call->db;
     script->job.random = kv_call_random(call, UINT64_MAX);
     script->runs = true;
+    if (driven_manner(call->kv) != 0)
+        script->job.act = script_describe;
     script->joins = call->kv->undo.running && !fails_alone(call->kv);
     if (!script->joins)
         kv_undo_begin(call->kv);

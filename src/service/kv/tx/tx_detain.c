@@ -9,6 +9,7 @@
 #include "service/directory/directory_keys.h"
 #include "service/kv/kv_answer.h"
 #include "service/kv/shard/kv_shard.h"
+#include "service/kv/tx/tx_driven.h"
 #include "service/kv/tx/tx_internal.h"
 #include "service/kv/wait/kv_wait.h"
 
@@ -92,8 +93,12 @@ static bool yields(const struct kv *kv, const struct detained *detained)
 {
     struct tx_step step;
     struct tx_part holder;
+    if (!step_open(&detained->command, &step))
+        return false;
+    if (driven_has_own_rules(&step))
+        return driven_yields(kv, &step);
     if (kv->tx.hindrance.kind != HINDERED_KEY || kv->now_ms - detained->since_ms < TX_DEADLOCK_MS ||
-        !step_open(&detained->command, &step) || (step.head.flags & TX_HOLDS) == 0 || step.head.seniority == 0 ||
+        (step.head.flags & TX_HOLDS) == 0 || step.head.seniority == 0 ||
         !part_find(kv, kv->tx.hindrance.holder, &holder))
         return false;
     if (holder.seniority != step.head.seniority)

@@ -4,6 +4,7 @@
 #include "service/kv/kv_exec.h"
 #include "service/kv/shard/kv_shard.h"
 #include "service/kv/tx/tx_ablation.h"
+#include "service/kv/tx/tx_driven.h"
 #include "service/kv/tx/tx_internal.h"
 
 bool gate_is_taken(struct kv *kv, struct span key, struct tx_id self)
@@ -22,9 +23,10 @@ static bool stops_reader(struct kv *kv, uint32_t db, struct span key)
     struct tx_id holder;
     struct draft draft = {.outdated_ms = KV_NEVER};
     struct tx_part part;
-    if (!part_holder(kv, key, &holder) || !part_find(kv, holder, &part) ||
-        !(part.blind || draft_find(kv, holder, db, key, &draft) || exclusive_changes(kv, db)) ||
-        (!part_hides(&part) && kv->now_ms < draft.outdated_ms) || rule_is_off(kv->spec, TX_READERS_PASS))
+    if (!part_holder(kv, key, &holder) || !part_find(kv, holder, &part) || rule_is_off(kv->spec, TX_READERS_PASS))
+        return false;
+    bool changes = part.blind || draft_find(kv, holder, db, key, &draft) || exclusive_changes(kv, db);
+    if ((!changes || (!part_hides(&part) && kv->now_ms < draft.outdated_ms)) && !driven_outlives(kv, &part, db, key))
         return false;
     kv->tx.hindrance = (struct tx_hindrance){HINDERED_KEY, holder};
     return true;

@@ -40,6 +40,7 @@ struct tx_part {
     bool awaits_view; /* it began before the group had a view; `in_view` is set when its node appears there */
     bool guarded;     /* by TX_GUARDED */
     bool blind;       /* it has only blind writes (tx_blind.c), or only deletes (tx_deletion.c) */
+    bool driven;      /* it has a time of its own, from `began_ms` on (tx_driven.h) */
     uint8_t outsider_count;
     uint8_t yes, no; /* bits, by the place of the outsider */
     uint32_t keys;
@@ -52,6 +53,8 @@ struct tx_step {
     struct tx_head head;
     struct span others, watched, parcel, commands;
     uint32_t count;
+    uint8_t manner;  /* enum tx_manner; 0: it is not driven */
+    int64_t time_ms; /* of a driven one */
 };
 
 static inline void item_key_add_id(struct item_key *key, struct tx_id id)
@@ -201,6 +204,9 @@ void history_note_commit(struct kv *kv, const struct tx_part *part);
 /* Executes the step's parcel and commands, and answers. False: it has changed nothing; the answer is an error, or
  * kv.tx.hindrance is set. */
 bool workspace_run(struct kv_call *call, const struct tx_step *step, struct tx_part *part);
+
+/* While one runs. */
+const struct tx_step *workspace_step(const struct kv *kv);
 
 /* --- tx_step.c --- */
 

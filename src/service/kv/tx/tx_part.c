@@ -1,4 +1,5 @@
 /* The parts that a group has in transactions, and their locks (tx_internal.h). */
+#include "service/kv/tx/tx_driven.h"
 #include "service/kv/tx/tx_internal.h"
 #include "service/kv/wait/kv_wait.h"
 
@@ -16,7 +17,8 @@ struct tx_part part_in(struct item item)
                            .keys = load_u32(at + 8),
                            .outsider_count = at[12],
                            .awaits_view = at[13] != 0,
-                           .guarded = at[14] != 0,
+                           .guarded = (at[14] & 1) != 0,
+                           .driven = (at[14] & 2) != 0,
                            .blind = at[15] != 0,
                            .seniority = (int64_t)load_u64(at + 16),
                            .began_ms = (int64_t)load_u64(at + 24),
@@ -59,7 +61,7 @@ void part_store(struct kv *kv, const struct tx_part *part)
     uint8_t at[PART_HEAD_SIZE + 4 * TX_OUTSIDERS_MAX] = {
         [4] = part->state, [5] = part->in_view, [6] = part->yes, [7] = part->no, [12] = part->outsider_count};
     at[13] = part->awaits_view;
-    at[14] = part->guarded;
+    at[14] = (uint8_t)(part->guarded | part->driven << 1);
     at[15] = part->blind;
     store_u32(at, part->home);
     store_u32(at + 8, part->keys);
@@ -209,6 +211,7 @@ void part_end(struct kv *kv, const struct tx_part *part, bool commits)
         drafts_end(kv, part->id, commits);
     if (!part->blind)
         release(kv, part->id);
+    driven_end_part(kv, part);
     note_released(kv);
     if (part->home != kv->shard.group)
         mail_withdraw(kv, part->home, part->id);

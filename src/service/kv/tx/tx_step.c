@@ -4,6 +4,7 @@
 #include "service/kv/shard/kv_shard.h"
 #include "service/kv/transfer/transfer.h"
 #include "service/kv/tx/tx_ablation.h"
+#include "service/kv/tx/tx_driven.h"
 #include "service/kv/tx/tx_internal.h"
 
 #define OTHER_ENDS                                                                                                     \
@@ -15,12 +16,20 @@ static const char closed[] = "ABORTED a group of the transaction is being droppe
 static const char unprepared[] = "ABORTED an outside participant has not prepared the transaction, or could not "
                                  "commit it (see the nodes' logs); nothing of it has taken effect";
 
+static bool head_open(struct span head, struct tx_step *out)
+{
+    bool is_driven = head.size == TX_HEAD_SIZE + TX_DRIVEN_SIZE;
+    out->manner = is_driven ? head.data[TX_HEAD_SIZE] | TX_DRIVEN : 0;
+    out->time_ms = is_driven ? (int64_t)load_u64(head.data + TX_HEAD_SIZE + 1) : 0;
+    return tx_head_load(is_driven ? span_of(head.data, TX_HEAD_SIZE) : head, &out->head);
+}
+
 bool step_open(const struct command *command, struct tx_step *out)
 {
     struct span head = {0};
     out->commands = command->arguments;
     out->count = command->argc - TX_STEP_ARGUMENTS;
-    return command->op == OP_TX_STEP && argument_next(&out->commands, &head) && tx_head_load(head, &out->head) &&
+    return command->op == OP_TX_STEP && argument_next(&out->commands, &head) && head_open(head, out) &&
            argument_next(&out->commands, &out->others) && argument_next(&out->commands, &out->watched) &&
            argument_next(&out->commands, &out->parcel);
 }
@@ -104,9 +113,10 @@ static bool must_wait_to_begin(struct kv *kv, const struct tx_head *head)
 }
 
 /* False after an answered error, or with a hindrance. */
-static bool find_or_begin(struct kv_call *call, const struct tx_head *head, struct tx_part *out)
+static bool find_or_begin(struct kv_call *call, const struct tx_step *step, struct tx_part *out)
 {
     struct kv *kv = call->kv;
+    const struct tx_head *head = &step->head;
     bool at_home = head->home == kv->shard.group;
     if (part_find(kv, head->id, out))
         return !kv_call_failed(call, out->state == TX_PREPARED || out->home != head->home ? TX_ERROR_MALFORMED : NULL);
@@ -125,6 +135,7 @@ static bool find_or_begin(struct kv_call *call, const struct tx_head *head, stru
                             .guarded = (head->flags & TX_GUARDED) != 0,
                             .seniority = head->seniority,
                             .began_ms = kv->now_ms};
+    driven_begin_part(step, out);
     return true;
 }
 
@@ -211,21 +222,27 @@ static bool is_sound(const struct kv_call *call, const struct tx_step *step)
     size_t groups_max = unlimited ? DIRECTORY_GROUPS_MAX : TX_GROUPS_MAX;
     uint32_t of_shards = TX_MAY_KEEP | TX_KEEPS | TX_EXCLUSIVE | TX_GUARDED | TX_MAY_WANT;
     uint32_t wrong = (at_home ? TX_PREPARE : TX_DECIDE) | (unlimited ? 0 : of_shards);
+    if (step->manner != 0 && call->kv->level != 0 && call->kv->level < LEVEL_DRIVEN_SCRIPTS)
+        return false;
     return !call->nested && (step->head.flags & wrong) == 0 && suits_exclusion(call->kv, &step->head) &&
            step->others.size <= 4 * (at_home ? groups_max + TX_OUTSIDERS_MAX : 0) &&
            kv_exec_is_whole(step->watched, step->commands);
 }
 
-static bool run(struct kv_call *call, const struct tx_step *step, struct tx_part *part)
+static bool run_commands(struct kv_call *call, const struct tx_step *step, struct tx_part *part)
 {
     if (part->outsider_count == 0 && blind_suits(call, step))
         return blind_run(call, step, part);
     if (part->outsider_count == 0 && deletion_suits(call, step))
         return deletion_run(call, step, part);
-    if ((step->head.flags & TX_EXCLUSIVE) == 0)
-        return workspace_run(call, step, part);
-    bool done = (exclusive_is_for_all_groups(step) ? exclusive_run : workspace_run)(call, step, part);
-    if (done)
+    bool for_all = (step->head.flags & TX_EXCLUSIVE) != 0 && exclusive_is_for_all_groups(step);
+    return (for_all ? exclusive_run : workspace_run)(call, step, part);
+}
+
+static bool run(struct kv_call *call, const struct tx_step *step, struct tx_part *part)
+{
+    bool done = step->manner != 0 ? driven_run(call, step, part, run_commands) : run_commands(call, step, part);
+    if (done && (step->head.flags & TX_EXCLUSIVE) != 0)
         exclusive_take(call->kv, part->id);
     return done;
 }
@@ -236,7 +253,7 @@ void kv_tx_step(struct kv_call *call)
     struct tx_step step;
     struct tx_part part;
     if (kv_call_failed(call, step_open(call->command, &step) && is_sound(call, &step) ? NULL : TX_ERROR_MALFORMED) ||
-        !find_or_begin(call, &step.head, &part) || !has_its_turn(kv, &step.head) || !may_take_all(call, &step) ||
+        !find_or_begin(call, &step, &part) || !has_its_turn(kv, &step.head) || !may_take_all(call, &step) ||
         kv_call_failed(call, enlist(&part, step.others) ? NULL : TX_ERROR_MALFORMED))
         return;
     if (!kv_watched_are_unchanged(kv, step.watched)) {
@@ -260,6 +277,8 @@ void kv_tx_step(struct kv_call *call)
         part_lock(kv, &part, key);
     part.state = (step.head.flags & TX_PREPARE) != 0 ? TX_PREPARED : part.state;
     part_store(kv, &part);
+    if ((step.head.flags & TX_FIRST) != 0)
+        driven_keep_part(kv, &part);
     if ((step.head.flags & TX_QUEUES) != 0)
         kv_row_put(kv, TX_MARKS, queue_key(), span_of(tx_key(part.id).head, TX_ID_SIZE));
 }

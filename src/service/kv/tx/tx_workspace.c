@@ -59,6 +59,11 @@ static void stand_in(struct kv *kv, uint32_t db)
     kv->databases[db] = kv->tx.spares[db];
 }
 
+const struct tx_step *workspace_step(const struct kv *kv)
+{
+    return kv->tx.workspace->step;
+}
+
 struct meter_step *tx_step_meter(const struct kv *kv)
 {
     return kv->tx.workspace != NULL && kv_meter_counts_rewrites(kv) ? &kv->tx.workspace->meter : NULL;
