@@ -6,7 +6,8 @@
  *
  *     transfer_part.c   where the kernel and the fronts call; which groups need a driver
  *     driver.c          saying a step, and hearing its answer
- *     driver_steps.c    which step is next */
+ *     driver_steps.c    which step is next
+ *     transfer_lost.c   a cluster of one that has lost the records of a transfer */
 #ifndef LOCKSTEP_NODE_TRANSFER_TRANSFER_INTERNAL_H
 #define LOCKSTEP_NODE_TRANSFER_TRANSFER_INTERNAL_H
 
@@ -58,6 +59,7 @@ struct driver {
 struct transfers {
     uint64_t changes_seen; /* node_group_changes */
     bool looks;            /* a group may have come to need a driver */
+    bool has_checked_loss;
     uint32_t rounds;
     uint32_t count, capacity;
     struct driver *drivers;
@@ -84,5 +86,13 @@ void driver_hear_answer(void *node, uint64_t cookie, const struct answer *answer
 /* Does this node lead that group, and has the group something to do? */
 bool member_needs_driver(const struct member *member);
 void driver_go_on(struct member *member, struct driver *driver);
+
+/* transfer_lost.c */
+static inline bool transfers_must_check_loss(const struct node *node)
+{
+    return node->inventory.loss_count > 0 && !transfers_of(node)->has_checked_loss;
+}
+/* Once the node has executed its logs, this stops it if its shards disagree. */
+void transfers_check_loss(struct node *node);
 
 #endif

@@ -127,6 +127,8 @@ static void find_drivers(struct node *node)
 static void turn(struct node *node)
 {
     struct transfers *transfers = transfers_of(node);
+    if (transfers_must_check_loss(node))
+        transfers_check_loss(node);
     if (must_look(node))
         find_drivers(node);
     for (uint32_t i = transfers->count; i-- > 0;) {
@@ -152,7 +154,9 @@ static int64_t next_ns(const struct node *node)
 
 static int64_t idle_until_ns(const struct node *node)
 {
-    return must_look(node) ? PART_BUSY : transfers_of(node)->count > 0 ? PART_STEADY : PART_IDLE;
+    if (must_look(node))
+        return PART_BUSY;
+    return transfers_of(node)->count > 0 || transfers_must_check_loss(node) ? PART_STEADY : PART_IDLE;
 }
 
 /* ---- the kernel's calls ---- */

@@ -50,9 +50,9 @@ void kv_shard_settle(struct kv *kv, const struct kv_shard *wanted)
     finish_shedding(kv, wanted->generation);
     const struct kv_shard before = *shard;
     shard->group = wanted->group;
-    shard->has_range = true;
+    shard->has_range = wanted->group != 0 || wanted->end_slot - wanted->first_slot < SLOT_COUNT;
     shard->first_slot = wanted->first_slot;
-    shard->end_slot = wanted->end_slot;
+    shard->end_slot = shard->has_range ? wanted->end_slot : 0; /* `default` with all slots is as without shards */
     shard->generation = wanted->generation;
     shard->split = (struct kv_split){0};
     shard->transfer = (struct kv_transfer){.number = wanted->transfer.number, .founded = true};
