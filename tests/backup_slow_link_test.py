@@ -125,7 +125,8 @@ def the_last_round_is_no_point(site):
             return answer
         origin, *numbers = events[0]
         return b"*%d\r\n$%d\r\n%s\r\n" % (len(events[0]), len(origin), origin) + b"".join(
-            b":%d\r\n" % number for number in numbers)
+            b":%d\r\n" % field if isinstance(field, int) else b"$%d\r\n%s\r\n" % (len(field), field)
+            for field in numbers)
 
     write(port, b"acknowledged")
     site.file = series = site.folder()

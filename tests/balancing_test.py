@@ -336,7 +336,7 @@ def full_disk_and_death(operator):
     assert copies(operator)[4] > 0
     limit_files(4096)
     wait("the disk is full", lambda: fill(operator, 60, 100000, through=operator.cluster.nodes)
-          and operator.status()["nodes"][3]["disk_full"])
+         and operator.status()["nodes"][3]["disk_full"])
     wait("node 4 has given its copies away", lambda: 4 not in operator.hosts())
     status, text = operator.attempt("shard", "move", operator.shards()[0]["name"], 4)
     assert status == 1 and "disk of node 4" in text, text

@@ -244,9 +244,9 @@ def participants(folder):
         assert len(os.listdir(f"{folder}/{names[-1]}/committed")) == 1
     listen = f"127.0.0.1:{free_ports(1)}"
     for given, name, words in (options, "more", "16"), ([], "n" * 33, "32"):
-        more = subprocess.run([PROGRAM, "server", "--data", f"{folder}/never", "--listen", listen, *given, "--participant",
-                               f"{name} {OUTBOX} {folder}/{names[0]}"], check=False, capture_output=True, text=True,
-                              timeout=60)
+        more = subprocess.run([PROGRAM, "server", "--data", f"{folder}/never", "--listen", listen, *given,
+                               "--participant", f"{name} {OUTBOX} {folder}/{names[0]}"],
+                              check=False, capture_output=True, text=True, timeout=60)
         assert more.returncode != 0 and words in more.stderr, more.stderr
 
 

@@ -156,7 +156,8 @@ def main():
                 reshape(operator, "merge", 1, dice)
             cluster.check_alive("the transfers")
             assert len(clients.done) > 0 and len(clients.balances) > 1, "the clients have done nothing"
-            assert [int(each or 0) for each in caller.call("MGET", *ACCOUNTS)] == [clients.balances[a] for a in ACCOUNTS]
+            balances = [int(each or 0) for each in caller.call("MGET", *ACCOUNTS)]
+            assert balances == [clients.balances[a] for a in ACCOUNTS]
             assert clients.done + caller.call("LRANGE", "jobs:waiting", 0, -1) == clients.queued
             for batch in batches(count):
                 assert caller.call("MGET", *(f"key:{n}" for n in batch)) == [value_of(n) for n in batch]

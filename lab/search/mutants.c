@@ -28,7 +28,6 @@
 #include "service/kv/kv_rules.h"
 #include "service/kv/lock/kv_lock_rules.h"
 #include "service/kv/shard/kv_shard_rules.h"
-#include "service/kv/transfer/transfer_rules.h"
 #include "service/kv/tx/tx_ablation.h"
 #include "service/names/names_rules.h"
 #include "service/registry.h"
@@ -41,7 +40,7 @@ enum { NODES = 5, NODES_3K_PLUS_1 = 4, CLIENTS = 5, RUN_S = 60, GATEWAYS = 2 };
 /* ---- rules ---- */
 
 /* Of the owners outside the node. */
-static const char *const other_rules[] = {KV_RULES,      KV_SHARD_RULES, TRANSFER_RULES, FRONT_SHARD_RULES, LISTEN_RULES,
+static const char *const other_rules[] = {KV_RULES,      KV_SHARD_RULES, FRONT_SHARD_RULES, LISTEN_RULES,
                                           STORAGE_RULES, READS_RULES,    PBFT_RULES,        SYNCHRONY_VIEW_RULES,
                                           MIRROR_RULES,  LEASE_RULES,    CONSISTENCY_RULES, NAMES_RULES,
                                           BROKER_RULES,  TX_RULES,       LOCK_GUARD_UNCHECKED,

@@ -7,6 +7,7 @@
 #include "lab/world/world_disk_file.h"
 #include "node/kernel/node_state.h"
 #include "node/node_rules.h"
+#include "node/node_shards.h"
 #include "service/directory/kv_groups.h"
 
 enum {
@@ -30,15 +31,16 @@ enum {
 
 struct trial {
     const char *protocol, *rule_off;
-    uint32_t slow;   /* the nodes whose checkpoints are */
-    int64_t slow_ms; /* of each operation of such a checkpoint; 0: SLOW_MS */
-    uint32_t writer; /* the place of the node that has the clients */
-    bool two_groups; /* two thirds of the clients write to a second group */
-    int64_t idle_ms; /* but not before then */
-    bool is_mixed;   /* that group uses Raft, whatever the first one uses */
-    bool is_crowded; /* all clients write to a crowd of groups in turn */
-    bool is_patient; /* writes may take twice as long */
-    bool splits;     /* the first group is split while the clients write */
+    uint32_t slow;     /* the nodes whose checkpoints are */
+    int64_t slow_ms;   /* of each operation of such a checkpoint; 0: SLOW_MS */
+    uint32_t writer;   /* the place of the node that has the clients */
+    bool two_groups;   /* two thirds of the clients write to a second group */
+    int64_t idle_ms;   /* but not before then */
+    bool is_mixed;     /* that group uses Raft, whatever the first one uses */
+    bool is_crowded;   /* all clients write to a crowd of groups in turn */
+    bool is_patient;   /* writes may take twice as long */
+    bool splits;       /* the first group is split while the clients write */
+    int64_t copies_ms; /* at this time it is split as at level 10 instead, by a copy; 0: never */
 };
 
 static struct {
@@ -105,6 +107,10 @@ static void serve(struct world *world, struct line *line)
     } else if (run.trial.splits && !run.has_split && world->now_ns > 2 * NS_PER_S) {
         line_say(line, "SHARD.SPLIT default\n");
         run.has_split = true;
+    } else if (run.trial.copies_ms != 0 && !run.has_split && world->now_ns > run.trial.copies_ms * NS_PER_MS) {
+        char why[NODE_WHY_SIZE];
+        run.has_split = node_shard_split(line->site->process->node, 0, 0, NODE_COOKIE_OWN, why);
+        write_value(world, line);
     } else {
         write_value(world, line);
     }
@@ -165,7 +171,7 @@ static struct world_result try(struct trial trial)
     options.protocol = protocol_find(trial.protocol);
     options.time_ns = (trial.is_crowded ? 3 * RUN_S : RUN_S) * NS_PER_S;
     options.rules_off[0] = trial.rule_off;
-    if (trial.two_groups || trial.is_crowded || trial.splits) {
+    if (trial.two_groups || trial.is_crowded || trial.splits || trial.copies_ms != 0) {
         options.service = &kv_groups_service;
         options.groups_max = trial.is_crowded ? 1 + CROWD : 2;
     }
@@ -236,8 +242,10 @@ static void many_groups_take_turns(void **state)
 static void writes_wait_for_a_split_that_copies_slowly(void **state)
 {
     (void)state;
-    assert_string_equal(try((struct trial){.protocol = "raft", .slow = VOTERS, .splits = true}).sentence, "");
+    assert_string_equal(try((struct trial){.protocol = "raft", .slow = VOTERS, .copies_ms = 2200}).sentence, "");
     assert_true(run.backlog_bytes >= SEGMENT_BYTES);
+    assert_string_equal(try((struct trial){.protocol = "raft", .slow = VOTERS, .splits = true}).sentence, "");
+    assert_true(run.has_split);
 }
 
 /* A write may lie behind two held segments, of which one is released in each second. */

@@ -71,6 +71,16 @@ void node_follow_heir(struct node *node, uint32_t heir)
     (void)node, (void)heir;
 }
 
+void node_follow_transfer(struct node *node, uint32_t number, uint32_t edge)
+{
+    (void)node, (void)number, (void)edge;
+}
+
+void node_directory_is_outdated(struct node *node)
+{
+    (void)node;
+}
+
 bool node_reaches_remotely(const struct node *node, uint32_t group)
 {
     (void)node, (void)group;

@@ -43,7 +43,7 @@ class Memory:
 
     def peak(self) -> float:
         """The most that a node has had, as a multiple of what it had before or afterwards."""
-        return max(max(node) / max(node[0], node[-1]) for node in zip(*self.samples))
+        return float(max(max(node) / max(node[0], node[-1]) for node in zip(*self.samples)))
 
 
 def watch(bench: Bench, system: System, change: Callable[[], object]) -> Figures:

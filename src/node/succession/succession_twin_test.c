@@ -455,7 +455,10 @@ static bool lose_those_of_heir(struct bench *lossy, const struct header *header)
 
 static bool majority_is_full(void)
 {
-    return node_log_room(node_at(2)) == 0 && node_log_room(node_at(3)) == 0;
+    uint32_t full = 0;
+    for (uint32_t id = 1; id <= CLUSTER; id++)
+        full += node_log_room(node_at(id)) == 0;
+    return full > CLUSTER / 2;
 }
 
 /* The parent cannot cut its log, and fills the disks from that node on. They keep room for checkpoints, but not for

@@ -8,6 +8,7 @@
 #include "node/transfer/transfer_internal.h"
 #include "service/commands.h"
 #include "service/directory/kv_groups.h"
+#include "service/kv/transfer/transfer_rules.h"
 
 /* ---- for fronts and the balancer ---- */
 
@@ -203,6 +204,7 @@ static const char *member_check(struct member *member)
 
 const struct node_part transfer_part = {
     .name = "transfer",
+    .rules = RULE_LIST(TRANSFER_RULES),
     .member_check = member_check,
     .node_state_size = sizeof(struct transfers),
     .on_node = {[NODE_MADE] = made, [TURN_RECEIVED] = turn},

@@ -82,15 +82,20 @@ static void a_group_is_not_full_while_a_twin_has_the_unused_memory(void **state)
     write_waits_until_the_network_heals(client, false);
 }
 
-/* Nodes 1 and 2 do not finish counting their keys, so the split does not end. */
+/* While it is held, nodes 1 and 2 do not say that their twins are ready. They take `default` for one that still drops
+ * keys. */
+static void hold_split(bool is_held)
+{
+    static const struct kv_shard shedding = {.sheds = true};
+    for (uint32_t id = 1; id <= 2; id++)
+        splitting_of(node_member_of(node_at(id), 0))->shard = is_held ? &shedding : node_shard(node_at(id), 0);
+}
+
 static void a_group_is_not_full_while_a_twin_has_yet_to_execute_the_lower_grant(void **state)
 {
     (void)state;
     struct connection *client = create_group_without_memory();
-    for (uint32_t id = 1; id <= 2; id++) {
-        splitting_of(node_member_of(node_at(id), 0))->counts = true;
-        splitting_of(node_member_of(node_at(id), 0))->count_ns = bench->now_ns + 60 * NS_PER_S;
-    }
+    hold_split(true);
     split_first();
     pass(500);
     struct member *twin = node_at(3)->members[2];
@@ -100,6 +105,8 @@ static void a_group_is_not_full_while_a_twin_has_yet_to_execute_the_lower_grant(
     assert_true(twin->memory->bound > node_member_of(node_at(3), 0)->memory->bound);
     splitting_of(twin)->rest_ns = splitting_of(twin)->piece_ns = 0;
     write_succeeds(client);
+    hold_split(false);
+    pass(5000);
 }
 
 /* Node 3 takes the checkpoint for asked already, so none begins. */
@@ -345,15 +352,13 @@ static void a_group_is_not_full_while_a_twin_is_behind_a_finished_split(void **s
 {
     (void)state;
     struct connection *client = create_group_without_memory();
-    for (uint32_t id = 1; id <= 2; id++) {
-        splitting_of(node_member_of(node_at(id), 0))->counts = true;
-        splitting_of(node_member_of(node_at(id), 0))->count_ns = bench->now_ns + NS_PER_S;
-    }
+    hold_split(true);
     split_first();
     bench->lose = keeps_heir_from_third;
     pass(500);
     struct member *twin = node_at(3)->members[2];
     splitting_of(twin)->rest_ns = splitting_of(twin)->piece_ns = INT64_MAX;
+    hold_split(false);
     pass(5000);
     assert_true(directory_is_sharded(node_directory(node_at(3))) && member_is_twin(twin));
     assert_true(twin->memory->bound > 700000);

@@ -344,10 +344,11 @@ static void test_a_prefix_takes_its_keys_without_a_tag(void **state)
     open_slice(1 << 20);
     seal();
     finish(GIVER, OP_TRANSFER_DECIDE, run.slice);
-    assert_int_equal(kv_service.item_count(run.sides[GIVER]->kv), 2);
+    assert_true(is_refusal(kv_test_run(at(GIVER), "GET job:1")));
     adopt();
     end();
     restart(GIVER);
+    assert_int_equal(kv_service.item_count(run.sides[GIVER]->kv), 2);
     expect(at(RECEIVER), "MGET job:1 job:2", "*2|$1|1|$1|2|");
     assert_true(is_refusal(kv_test_run(at(RECEIVER), "GET job:{x}")));
     assert_true(is_refusal(kv_test_run(at(GIVER), "GET job:1")));

@@ -10,21 +10,21 @@
 /* A closed slice goes on taking updates until the decision. */
 #define TRANSFER_NOT_CLOSED "transfer:slice-not-closed"
 /* The giver decides while a prepared transaction holds a key of the slice. */
-#define TRANSFER_PREPARED_IGNORED "transfer:prepared-not-awaited"
+#define TRANSFER_PREPARED_IGNORED "transfer:prepared-ignored"
 /* The giver decides an attempt that it has given up. */
 #define TRANSFER_ATTEMPT_UNCHECKED "transfer:attempt-not-checked"
 /* The receiver keeps what an earlier attempt has staged. */
 #define TRANSFER_LEFTOVERS_KEPT "transfer:leftovers-kept"
 /* Clients that wait for a key of the slice go on waiting at the giver. */
-#define TRANSFER_WAITERS_KEPT "transfer:waiters-not-handed-back"
+#define TRANSFER_WAITERS_KEPT "transfer:waiters-kept"
 /* The giver does not invalidate the keys of a slice in the caches of clients. */
 #define TRANSFER_CACHES_KEPT "transfer:caches-not-invalidated"
 /* Records of ONCE stay behind. */
-#define TRANSFER_ONCE_FORGOTTEN "transfer:once-forgotten"
+#define TRANSFER_ONCE_FORGOTTEN "transfer:once-left-behind"
 /* Locks stay behind. */
 #define TRANSFER_LOCKS_FORGOTTEN "transfer:locks-forgotten"
 /* The receiver's agreed time and fencing token may be lower than the giver's. */
-#define TRANSFER_TIME_FORGOTTEN "transfer:time-forgotten"
+#define TRANSFER_TIME_FORGOTTEN "transfer:time-left-behind"
 /* A transaction may hold all shards while a slice has no owner. */
 #define TRANSFER_HOLD_UNSETTLED "transfer:hold-not-settled"
 /* An emptied shard is dropped although it still owes letters. */
