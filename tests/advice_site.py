@@ -24,7 +24,7 @@ from watching_cluster import in_background
 
 PATIENCE_S = 90
 PORTS = 7  # for the nodes of one site; as many follow for proxies
-HEAD = re.compile(r"(?:critical|warning) (\S+): (.*?)(?: \[([\w-]+)\])?")
+HEAD = re.compile(r"(?:critical|warning|hint) (\S+): (.*?)(?: \[([\w-]+)\])?")
 STEP = re.compile(r"      \$ (.*?(?:# on node (\d+))?)")
 STAND_INS = """
 timedatectl() { [ "$*" = 'set-ntp true' ] && dd if=/dev/zero of=faults bs=8 count=1 conv=notrunc status=none; }
@@ -196,7 +196,7 @@ class Site:
                 steps = found[-1][2][line.strip()] = []
         if not result.stdout:
             return [("no answer", result.stderr, {})]
-        assert result.returncode == (1 if found else 0), self.said
+        assert result.returncode == any(name != "crossing-prefix" for name, _, _ in found), self.said
         return found
 
     def await_only(self, *names):

@@ -405,6 +405,15 @@ def a_prefix_outgrows_its_node(site):
 
 
 @case
+def transactions_cross_shards(site):
+    one, = site.start(1)
+    change(site, "shard", "split", "--into", 2)
+    for number in range(200):
+        one.insist("SINTER", f"-my $jobs:{number}", "-my $jobs:all")
+    site.follow("crossing-prefix", "one shard can hold", "prefix -my $jobs:")
+
+
+@case
 def one_zone_has_a_quorum(site):
     for number, zone in enumerate("aabc", 1):
         site[number].configure(zone=zone)

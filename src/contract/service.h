@@ -57,6 +57,8 @@ struct service_tally {
     int64_t (*clock_ns)(void *context, uint16_t op); /* stands still for a command that is always quick */
     int64_t (*slow_ns)(void *context);               /* a command that takes so long is slow */
     void (*slow)(void *context, struct span command, int64_t took_ns);
+    /* A script has used several keys that begin so (service/kv/shard/key_common.h), whoever its client was. */
+    void (*keys)(void *context, struct span common);
 };
 
 struct service_out {

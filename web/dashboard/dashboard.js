@@ -351,7 +351,7 @@ function show(overview) {
     doubts: [doubtTable(overview.doubts)],
   };
   for (const [id, children] of Object.entries(parts)) update(byId(id), children);
-  if (findings.length === 0) showVerdict("good", "healthy");
+  if (findings.every(({ severity }) => severity === "hint")) showVerdict("good", "healthy");
   else showVerdict(findings[0].severity, cards.length === 1 ? "1 finding" : `${cards.length} findings`);
 }
 

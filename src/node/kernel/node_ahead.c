@@ -34,7 +34,7 @@ struct ahead {
 
 /* What a service has done, or a call that it has made on the way there. Two runs of bytes follow it. */
 struct note {
-    enum { NOTE_UPDATE, NOTE_READ, NOTE_LINE, NOTE_COMMAND, NOTE_ERROR, NOTE_DENIAL, NOTE_SLOW } kind;
+    enum { NOTE_UPDATE, NOTE_READ, NOTE_LINE, NOTE_COMMAND, NOTE_ERROR, NOTE_DENIAL, NOTE_SLOW, NOTE_KEYS } kind;
     bool missed, reports, needs_voice, departed; /* as in service_out */
     bool executed, failed;                       /* as in service_tally */
     uint64_t number;                             /* index, number of the read, op, kind of denial, or time */
@@ -100,6 +100,11 @@ static void note_slow(void *context, struct span command, int64_t took_ns)
     note_add(ahead, (struct note){.kind = NOTE_SLOW, .number = (uint64_t)took_ns}, command, (struct span){0});
 }
 
+static void note_keys(void *ahead, struct span common)
+{
+    note_add(ahead, (struct note){.kind = NOTE_KEYS}, common, (struct span){0});
+}
+
 static void pass_on(const struct note *note, struct span first, struct span second, const struct service_out *out)
 {
     const struct service_tally *tally = out->tally;
@@ -113,6 +118,8 @@ static void pass_on(const struct note *note, struct span first, struct span seco
         tally->denied(tally->context, first, (unsigned)note->number, second);
     else if (note->kind == NOTE_SLOW && tally->slow != NULL)
         tally->slow(tally->context, first, (int64_t)note->number);
+    else if (note->kind == NOTE_KEYS && tally->keys != NULL)
+        tally->keys(tally->context, first);
 }
 
 /* A large answer ends its job. Its note is freed before the answer is copied once more, for the client; the notices
@@ -193,7 +200,7 @@ static bool execute(struct ahead *ahead, const struct delivery *delivery, uint64
                               .tick_at_ns = ahead->tick_at_ns,
                               .log = &(struct service_log){ahead, note_line},
                               .tally = &(struct service_tally){ahead, note_command, note_error, note_denial,
-                                                               door_clock_ns, door_slow_ns, note_slow},
+                                                               door_clock_ns, door_slow_ns, note_slow, note_keys},
                               .notices_wanted = member->notices_wanted,
                               .voice = !delivery->read && ahead->voice.hold != NULL ? &ahead->voice : NULL};
     size_t refused = heap_refused(member->service_heap);

@@ -36,6 +36,12 @@ static void slow(void *node, struct span whole, int64_t took_ns)
         own(node)->slow(own(node)->context, whole, took_ns);
 }
 
+static void keys(void *node, struct span common)
+{
+    if (own(node)->keys != NULL)
+        own(node)->keys(own(node)->context, common);
+}
+
 /* A script can catch the error and go on, so their number is limited. */
 static void denied(void *node, struct span user, unsigned kind, struct span object)
 {
@@ -53,7 +59,7 @@ static void denied(void *node, struct span user, unsigned kind, struct span obje
 struct service_tally guest_tally(struct node *node)
 {
     remotes_of(node)->denials.heap = node->heap;
-    return (struct service_tally){node, command, error, denied, clock_ns, slow_ns, slow};
+    return (struct service_tally){node, command, error, denied, clock_ns, slow_ns, slow, keys};
 }
 
 void remote_hears_denial(struct node *node, const struct line_record *record)

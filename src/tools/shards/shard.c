@@ -7,6 +7,7 @@
 #include "base/time.h"
 #include "tools/cli.h"
 #include "tools/reach_options.h"
+#include "tools/shards/prefix_plan.h"
 #include "tools/shards/repair.h"
 #include "tools/shards/shard_client.h"
 #include "service/directory/directory.h"
@@ -16,7 +17,7 @@ enum { ARRIVAL_LOOKS = 20, LOOK_US = 100000 };
 struct wish {
     struct shard_client client;
     uint32_t into; /* 0: not given */
-    bool dry_run, json;
+    bool dry_run, no_together, json;
     struct repair_options repair;
 };
 
@@ -32,6 +33,13 @@ static int print_nodes(const json_t *list)
     for (size_t i = 0; i < json_array_size(list); i++)
         width += printf("%s%lld", i > 0 ? "," : "", (long long)json_integer_value(json_array_get(list, i)));
     return width;
+}
+
+static void print_prefix(const char *label, const char *prefix)
+{
+    json_t *shown = printable(prefix, strlen(prefix));
+    printf("%s%s", label, json_is_string(shown) ? json_string_value(shown) : "?");
+    json_decref(shown);
 }
 
 static void print_list(const json_t *shards)
@@ -50,7 +58,7 @@ static void print_list(const json_t *shards)
                json_array_size(moving) > 0 ? " to " : "");
         print_nodes(moving);
         if (*figure_text(shard, "prefix") != '\0')
-            printf("; only keys with the prefix %s", figure_text(shard, "prefix"));
+            print_prefix("; only keys with the prefix ", figure_text(shard, "prefix"));
         printf("%s%s\n", *figure_text(shard, "transfer") != '\0' ? "; " : "", figure_text(shard, "transfer"));
     }
 }
@@ -93,15 +101,20 @@ static void print_status(const json_t *status)
     }
 }
 
-static bool show(const struct wish *wish, const char *command, const char *word, void (*print)(const json_t *))
+/* Frees the reply, which is NULL after a failure. */
+static bool print_reply(const struct wish *wish, json_t *reply, void (*print)(const json_t *))
 {
-    json_t *reply = shard_ask(&wish->client, (const char *const[]){command, word, NULL});
     if (reply != NULL && wish->json && json_dumpf(reply, stdout, JSON_INDENT(2)) == 0)
         putchar('\n');
     else if (reply != NULL && !wish->json)
         print(reply);
     json_decref(reply);
     return reply != NULL;
+}
+
+static bool show(const struct wish *wish, const char *command, const char *word, void (*print)(const json_t *))
+{
+    return print_reply(wish, shard_ask(&wish->client, (const char *const[]){command, word, NULL}), print);
 }
 
 static bool await(struct wish *wish)
@@ -164,6 +177,54 @@ static bool change_once(struct wish *wish, const char *const *words)
     return shard_tell_once(&wish->client, words) && await(wish);
 }
 
+static void print_split(const json_t *split)
+{
+    prefix_plan_print(stdout, figure_at(split, "prefixes"), true);
+    print_steps(figure_at(split, "steps"));
+}
+
+/* `name` is NULL for all slots. Only the first split has prefixes in its plan. */
+static bool split(struct wish *wish, const char *name)
+{
+    struct shard_client *client = &wish->client;
+    uint32_t shards = wish->into != 0 ? wish->into : 2;
+    char into[16];
+    snprintf(into, sizeof into, "%u", shards);
+    const char *last = wish->dry_run ? "DRYRUN" : NULL;
+    const char *const *words = name != NULL ? (const char *const[]){"SHARD.SPLIT", name, "INTO", into, last, NULL}
+                                            : (const char *const[]){"SHARD.SPLIT", "INTO", into, last, NULL};
+    json_t *steps = wish->dry_run ? shard_ask(client, words) : NULL;
+    if (wish->dry_run && steps == NULL)
+        return false;
+    bool may_be_first = name == NULL || strcmp(name, "default") == 0;
+    json_t *plan = may_be_first && !wish->no_together ? prefix_plan_make(client, shards) : json_array();
+    if (wish->dry_run)
+        return print_reply(wish, json_pack("{s:o, s:o}", "prefixes", plan, "steps", steps), print_split);
+    bool is_stored = (name != NULL ? shard_tell_once : shard_tell)(client, words);
+    if (is_stored) {
+        prefix_plan_carry_out(client, plan);
+        prefix_plan_print(client->quiet ? stderr : stdout, plan, false);
+    }
+    json_decref(plan);
+    return is_stored && await(wish);
+}
+
+static void print_size(const json_t *size)
+{
+    printf("The keys with the prefix %s take %s of the %s of data; keys: %lld\n", figure_text(size, "prefix"),
+           amount_of_bytes(figure(size, "bytes")).text, amount_of_bytes(figure(size, "all_bytes")).text,
+           figure_integer(size, "keys"));
+    puts("This was a dry run: nothing was changed.");
+}
+
+static bool together(struct wish *wish, const char *prefix)
+{
+    const char *const words[] = {"SHARD.TOGETHER", prefix, wish->dry_run ? "DRYRUN" : NULL, NULL};
+    if (!shard_tell(&wish->client, words))
+        return false;
+    return wish->dry_run ? print_reply(wish, prefix_size_of(&wish->client, prefix), print_size) : await(wish);
+}
+
 /* Those that only store something. */
 static const char *plain_command(const char *verb, int count)
 {
@@ -184,12 +245,14 @@ static bool carry_out(struct wish *wish, const char *verb, char **arguments, int
 {
     const char *first = count > 0 ? arguments[0] : NULL, *second = count > 1 ? arguments[1] : NULL;
     bool splits = strcmp(verb, "split") == 0, rebalances = strcmp(verb, "rebalance") == 0 && count == 0;
-    bool merges = strcmp(verb, "merge") == 0;
+    bool merges = strcmp(verb, "merge") == 0, gathers = strcmp(verb, "together") == 0;
     char into[16];
-    snprintf(into, sizeof into, "%u", wish->into != 0 ? wish->into : 2);
-    if ((wish->into != 0 && !splits && !(merges && count == 0)) || (wish->dry_run && !rebalances))
+    snprintf(into, sizeof into, "%u", wish->into);
+    if (wish->into != 0 && !splits && !(merges && count == 0))
+        subcommand_refuse(&cli_shard, "--into goes with `split` and with a `merge` of all shards");
+    if ((wish->dry_run && !rebalances && !splits && !gathers) || (wish->no_together && !splits))
         subcommand_refuse(&cli_shard,
-                          "--into goes with `split` and with a `merge` of all shards, and --dry-run with `rebalance`");
+                          "--dry-run goes with `split`, `together` and `rebalance`, and --no-together with `split`");
     if (strcmp(verb, "repair") == 0 && count > 0)
         return shard_repair(&wish->client, &wish->repair, arguments, count);
     if (repair_options_are_given(&wish->repair))
@@ -199,14 +262,14 @@ static bool carry_out(struct wish *wish, const char *verb, char **arguments, int
         return show(wish, "SHARD.LIST", NULL, print_list);
     if (strcmp(verb, "status") == 0 && count == 0)
         return show(wish, "SHARD.STATUS", NULL, print_status);
-    if ((splits || merges) && count == 0 && wish->into != 0)
-        return change(wish, (const char *const[]){splits ? "SHARD.SPLIT" : "SHARD.MERGE", "INTO", into, NULL});
-    if (splits && count == 1)
-        return change_once(wish, (const char *const[]){"SHARD.SPLIT", first, "INTO", into, NULL});
+    if (splits && (count == 1 || (count == 0 && wish->into != 0)))
+        return split(wish, first);
+    if (merges && count == 0 && wish->into != 0)
+        return change(wish, (const char *const[]){"SHARD.MERGE", "INTO", into, NULL});
     if (merges && count == 2)
         return change_once(wish, (const char *const[]){"SHARD.MERGE", first, second, NULL});
-    if (strcmp(verb, "together") == 0 && count == 1)
-        return change(wish, (const char *const[]){"SHARD.TOGETHER", first, NULL});
+    if (gathers && count == 1)
+        return together(wish, first);
     if (strcmp(verb, "apart") == 0 && count == 1)
         return change_once(wish, (const char *const[]){"SHARD.APART", first, NULL});
     if (strcmp(verb, "move") == 0 && (count == 2 || count == 3))
@@ -239,7 +302,8 @@ static int shard(int argc, char **argv)
 static const struct option options[] = {
     ADDRESS_OPTIONS,
     {"into", 0, OPTION_NUMBER, "N", AT(into), 1, DIRECTORY_GROUPS_MAX, .help = "how many shards `split` or `merge` is to produce"},
-    {"dry-run", 0, OPTION_ON, NULL, AT(dry_run), .help = "print the steps of `rebalance` without taking them"},
+    {"dry-run", 0, OPTION_ON, NULL, AT(dry_run), .help = "print what `split`, `together` or `rebalance` would do, and change nothing"},
+    {"no-together", 0, OPTION_ON, NULL, AT(no_together), .help = "let the first split spread the prefixes that scripts use"},
     {"timeout", 0, OPTION_SECONDS, "TIME", AT(client.timeout_ns), NS_PER_MS, 86400 * NS_PER_S,
      .help = "how long to wait for a change; the cluster goes on with it after that"},
     {"output", 'o', OPTION_WORD, "table|json", AT(json), .help = "the format of what is printed at the end"},
@@ -270,5 +334,8 @@ const struct subcommand cli_shard = {
              "  pause, resume           stops and starts automatic moves, splits and merges\n"
              "  set NAME NUMBER         sets copies, moves, split-bytes, split-ops, dead-after-ms,\n"
              "                          min-shards or merge-after-ms\n"
+             "\n"
+             "The first split keeps together the prefixes that scripts have used, unless a prefix holds\n"
+             "more than one shard's share of the data.\n"
              "\n"
              "The cluster stores each request, and finishes it even if this command or a node dies."};

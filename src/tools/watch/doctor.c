@@ -39,14 +39,14 @@ static void print_advice(const json_t *findings)
     }
     json_object_foreach (variables, name, meaning)
         printf("$%s is %s.\n", name, json_string_value(meaning));
-    if (json_array_size(findings) > 0)
+    if (findings_count_faults(findings) > 0)
         puts("Mend the first finding, and then run doctor again. Keep changed settings for the node's next start.\n");
     json_decref(variables);
 }
 
 static void print_summary(const json_t *nodes, const json_t *findings)
 {
-    size_t examined = 0, count = json_array_size(findings);
+    size_t examined = 0, count = findings_count_faults(findings);
     FOR_EACH (node, nodes) {
         examined += survey_answered(node);
         if (survey_answered(node) && figure_at(node, "disk") == NULL)
@@ -86,7 +86,7 @@ static int doctor(int argc, char **argv)
         if (nodes == NULL)
             return CLI_FAILED;
         json_t *findings = findings_of(nodes);
-        size_t count = json_array_size(findings);
+        size_t count = findings_count_faults(findings);
         bool last = count == 0 || clock_monotone_ns() >= until_ns;
         if (last)
             print_findings(nodes, findings, wish.target.json);
@@ -111,4 +111,4 @@ const struct subcommand cli_doctor = {
     .about =
         "Examines every node, and tries a read in every group that is not idle. It names causes rather than their\n"
         "symptoms, the most urgent first, each with the commands that mend it. It changes nothing. The exit status\n"
-        "is 0 if nothing is wrong, else 1."};
+        "is 0 if nothing is wrong, else 1. A hint, which says how the cluster could be faster, does not change it."};

@@ -29,6 +29,14 @@ const char *finding_severity(enum finding finding)
     return declared[finding].severity;
 }
 
+size_t findings_count_faults(const json_t *findings)
+{
+    size_t count = 0;
+    FOR_EACH (finding, findings)
+        count += strcmp(figure_text(finding, "severity"), "hint") != 0;
+    return count;
+}
+
 json_t *finding_add(const struct exam *exam, enum finding finding, uint32_t node, const char *format, ...)
 {
     char text[4096];

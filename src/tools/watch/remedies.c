@@ -135,6 +135,14 @@ void step_lockstep(struct advice advice, const char *words)
     remedy_step(advice, 0, "%s", lockstep_command(advice.exam->nodes, words).text);
 }
 
+void step_lockstep_on(struct advice advice, const char *words, const char *text)
+{
+    if (text[0] == '-')
+        remedy_step(advice, 0, "%s -- %s", lockstep_command(advice.exam->nodes, words).text, shell_word(text).text);
+    else
+        step_lockstep(advice, phrase_of("%s %s", words, shell_word(text).text).text);
+}
+
 void step_cancel(struct advice advice, const json_t *groups)
 {
     size_t planned = 0;

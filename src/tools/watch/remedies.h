@@ -32,6 +32,8 @@ struct phrase shell_word(const char *text);
 
 /* Runs `lockstep WORDS` on the cluster. */
 void step_lockstep(struct advice advice, const char *words);
+/* The same with a last argument that is a user's text, and may begin with a dash. */
+void step_lockstep_on(struct advice advice, const char *words, const char *text);
 /* Gives up the reconfigurations of these groups, and no others. */
 void step_cancel(struct advice advice, const json_t *groups);
 /* Sends a command to one node with redis-cli. */

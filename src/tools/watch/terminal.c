@@ -53,7 +53,8 @@ void terminal_styled(FILE *out, const char *style, const char *text)
 void terminal_finding(FILE *out, const json_t *finding)
 {
     const char *severity = figure_text(finding, "severity");
-    terminal_styled(out, strcmp(severity, "critical") == 0 ? "1;31" : "1;33", severity);
+    const char *style = strcmp(severity, "critical") == 0 ? "1;31" : strcmp(severity, "hint") == 0 ? "1;36" : "1;33";
+    terminal_styled(out, style, severity);
     const char *kind = figure_text(finding, "kind"), *name = figure_text(finding, "name");
     fprintf(out, " %s: %s", kind, figure_text(finding, "what"));
     if (strcmp(kind, name) != 0)

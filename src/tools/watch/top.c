@@ -11,6 +11,7 @@
 
 #include "base/time.h"
 #include "tools/cli.h"
+#include "tools/watch/findings.h"
 #include "tools/watch/overview.h"
 #include "tools/watch/shard_rows.h"
 #include "tools/watch/terminal.h"
@@ -121,7 +122,7 @@ static void print_overview(FILE *out, const json_t *overview)
     const json_t *findings = figure_at(overview, "findings");
     terminal_styled(out, "1", figure_text(overview, "cluster"));
     fprintf(out, "  %s  %s\n", time_of_day((double)time(NULL)).text,
-            json_array_size(findings) == 0 ? "nothing is wrong" : "`lockstep doctor` says what to do");
+            findings_count_faults(findings) == 0 ? "nothing is wrong" : "`lockstep doctor` says what to do");
     FOR_EACH (finding, findings)
         terminal_finding(out, finding);
     print_table(out, members, figure_at(overview, "members"));

@@ -7,6 +7,7 @@
 #include "front/resp/block/block_state.h"
 #include "front/resp/block/span_words.h"
 #include "front/resp/groups/front_group.h"
+#include "front/resp/shards/shard_usage.h"
 #include "front/resp/tx/tx.h"
 #include "node/node_shards.h"
 
@@ -90,6 +91,8 @@ enum front_outcome span_wait_call(struct front_call *call)
         return front_group_error(call, no_memory);
     }
     connection_slot(connection, sequence)->only_reads = call->spec->kind == COMMAND_READ;
+    if (call->spec->op == OP_BLMOVE || call->spec->op == OP_BRPOPLPUSH)
+        shard_usage_note_command(call->front, buffer_span(&connection->blocking));
     connection->barrier = true;
     connection->blocks = front_may_block(call, 0); /* what blocks also waits through an outage */
     bool begun = begin(connection, buffer_span(&connection->blocking));

@@ -13,6 +13,7 @@
 #include "front/resp/sentinel/sentinel.h"
 #include "front/resp/settings/cluster_settings.h"
 #include "front/resp/shards/shard_status.h"
+#include "front/resp/shards/shard_usage.h"
 #include "front/resp/tx/tx.h"
 #include "node/node_copy.h"
 #include "node/node_leadership.h"
@@ -426,6 +427,7 @@ static void status_json(const struct front_call *call, struct buffer *out)
     }
     front_print(out, "]");
     shard_print_status(front, out);
+    shard_usage_print_status(front, out);
     tx_print_status(front, out);
     cluster_settings_print_status(front, out);
     routes_print_status(front, out);

@@ -1,5 +1,6 @@
 /* The part `scripts` (core/part.h): what the scripts of this front's clients call is counted and logged. */
 #include "front/resp/core/front_internal.h"
+#include "front/resp/shards/shard_usage.h"
 
 static void count_command(void *front, uint16_t op, bool executed, bool failed)
 {
@@ -36,10 +37,15 @@ static void note_slow(void *front, struct span bytes, int64_t took_ns)
         front_commandlog_scripted(front, &command, took_ns);
 }
 
+static void note_keys(void *front, struct span common)
+{
+    shard_usage_note_keys(front, common);
+}
+
 static bool init(struct front *front)
 {
     front->door.tally = (struct service_tally){front,     count_command, count_error, note_denial,
-                                               clock_for, slow_ns,       note_slow};
+                                               clock_for, slow_ns,       note_slow,   note_keys};
     return true;
 }
 

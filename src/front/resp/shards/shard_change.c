@@ -218,6 +218,27 @@ static bool look(struct shard_request *request)
     return true;
 }
 
+/* If the last word asks for a dry run of a split or of a prefix, it is taken off the call. */
+static bool take_dry_run(struct front_call *call)
+{
+    bool is_dry = (call->spec->op == OP_SHARD_SPLIT || call->spec->op == OP_SHARD_TOGETHER) && call->words.count > 2 &&
+                  front_same(call_argument(call, call->words.count - 1), "DRYRUN");
+    call->words.count -= is_dry;
+    return is_dry;
+}
+
+/* The request has been checked, and a split has changed the goals of the model. */
+static bool reply_dry_run(struct shard_request *request)
+{
+    struct front *front = request->call->front;
+    buffer_clear(&front->value);
+    if (!(request->call->spec->op == OP_SHARD_SPLIT ? shard_reply_steps(front, &request->cluster, &front->value)
+                                                    : reply_simple(&front->value, "OK")))
+        return shard_refuse(request, SHARD_NO_MEMORY);
+    connection_answer_new(request->call->connection, buffer_span(&front->value));
+    return true;
+}
+
 static bool encode_goals(struct buffer *out, const void *goals)
 {
     return goals_command(out, buffer_span(goals));
@@ -231,14 +252,16 @@ enum front_outcome front_shard(struct front_call *call)
         return front_stall(call->connection, STALL_BARRIER);
     struct shard_request request = {call, front->node, .goals = {.heap = front->heap}};
     bool looks = op == OP_SHARD_LIST || op == OP_SHARD_STATUS || (op == OP_SHARD_REBALANCE && call->words.count > 1);
+    bool is_dry = take_dry_run(call);
     bool good = (looks || may_change(&request)) &&
                 (node_describe_cluster(front->node, front->heap, &request.cluster) ||
                  shard_refuse(&request, "TRYAGAIN this node has no copy of the group default at the moment")) &&
-                (looks ? look(&request) : make_goals(&request));
+                (looks ? look(&request) : make_goals(&request)) && (!is_dry || reply_dry_run(&request));
+    call->words.count += is_dry;
     enum front_outcome outcome = FRONT_DONE;
     if (!good)
         outcome = front_group_error(call, request.why);
-    else if (!looks)
+    else if (!looks && !is_dry)
         outcome = front_group_update(call, encode_goals, &request.goals);
     buffer_free(&request.goals);
     heap_free(front->heap, request.cluster.groups);

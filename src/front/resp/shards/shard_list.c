@@ -91,14 +91,19 @@ static bool put_sentences(struct buffer *out, const char *name, struct sentences
     return good;
 }
 
-bool shard_reply_dry_run(struct front *front, struct placement_cluster *cluster, struct buffer *out)
+bool shard_reply_steps(struct front *front, struct placement_cluster *cluster, struct buffer *out)
 {
     struct sentences list = {front, {.heap = front->heap}, 0};
+    bool good = placement_settle(cluster, front->heap, add_step, &list) >= 0;
+    return put_sentences(out, NULL, &list) && good;
+}
+
+bool shard_reply_dry_run(struct front *front, struct placement_cluster *cluster, struct buffer *out)
+{
     cluster->goals.thorough = true;
     for (uint32_t i = 0; i < cluster->group_count; i++)
         cluster->groups[i].pinned = false;
-    bool good = placement_settle(cluster, front->heap, add_step, &list) >= 0;
-    return put_sentences(out, NULL, &list) && good;
+    return shard_reply_steps(front, cluster, out);
 }
 
 static void put_node(struct front *front, const struct placement_cluster *cluster, const struct placement_node *node,

@@ -63,7 +63,7 @@ bool shard_split(struct shard_request *request)
     uint64_t count = 2;
     if (words > 4 || (words > 2 && (!front_same(call_argument(call, words - 2), "INTO") ||
                                     !front_number(call_argument(call, words - 1), &count))))
-        return shard_refuse(request, "ERR syntax error; it is SHARD.SPLIT [name] [INTO count]");
+        return shard_refuse(request, "ERR syntax error; it is SHARD.SPLIT [name] [INTO count] [DRYRUN]");
     bool whole = words == 3 || (cluster->groups[0].kind == PLACEMENT_UNSHARDED &&
                                 span_equal(call_argument(call, 1), span_string("default")));
     placement_finish_transfers(cluster);
@@ -236,6 +236,8 @@ bool shard_together(struct shard_request *request)
     const struct directory *directory = node_directory(request->node);
     const struct span bytes = call_argument(request->call, 1);
     const struct key_prefix prefix = key_prefix_of(bytes);
+    if (request->call->words.count > 2)
+        return shard_refuse(request, "ERR syntax error; it is SHARD.TOGETHER prefix [DRYRUN]");
     if (!has_transfers(request) || !may_be_prefix(request, bytes) || !fits_among_others(request, bytes))
         return false;
     const struct directory_group *owner = directory_owner(directory, bytes),

@@ -28,8 +28,9 @@ uint32_t shards_in_order(const struct directory *directory, uint32_t out[DIRECTO
 /* The word for a shard in lists. `moves`: other members are planned. */
 const char *shard_state(const struct node *node, const struct shard_standard *standard, uint32_t group, bool moves);
 void shard_reply_list(struct front *front, const struct placement_cluster *cluster, struct buffer *out);
-/* These two change `cluster`. False: no memory. */
+/* These three change `cluster`. False: no memory. */
 bool shard_reply_status(struct front *front, struct placement_cluster *cluster, struct buffer *out);
+bool shard_reply_steps(struct front *front, struct placement_cluster *cluster, struct buffer *out);
 bool shard_reply_dry_run(struct front *front, struct placement_cluster *cluster, struct buffer *out);
 
 #endif

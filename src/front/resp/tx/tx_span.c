@@ -6,6 +6,7 @@
 #include "front/resp/groups/front_group.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/core/front_wrapper.h"
+#include "front/resp/shards/shard_usage.h"
 #include "front/resp/shards/sharded.h"
 #include "front/resp/tx/coordinator.h"
 #include "node/capabilities.h"
@@ -163,6 +164,8 @@ enum front_outcome tx_span_encoded(struct front_call *call, struct span command)
     connection_slot(connection, sequence)->only_reads = call->spec->kind == COMMAND_READ;
     const char *error = tx_span(connection, sequence, command);
     if (error == NULL) {
+        if (connection->coordinator == NULL || !connection->coordinator->lessons.drive.drives)
+            shard_usage_note_command(front, command);
         front_submitted(connection, connection->caller.group, true);
         return FRONT_DONE;
     }

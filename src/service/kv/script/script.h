@@ -7,6 +7,7 @@
 #include "service/kv/kv_value.h"
 #include "service/kv/script/script_hooks.h"
 #include "service/kv/script/script_machine.h"
+#include "service/kv/shard/key_common.h"
 #include "service/users/user.h"
 #include "service/kv/script/script_rows.h"
 
@@ -45,6 +46,7 @@ struct script {
     bool follows;                         /* it was ended to run in the shard of its first key, */
     uint32_t followed_slot;               /* which has this slot */
     struct key_prefix followed_beginning; /* and begins so, unless it has a hash tag */
+    struct key_common keys;               /* those that it has declared or used, unless it runs in a shard */
     uint32_t writes;                      /* a checksum of those commands */
     char error[48];                       /* how the last error of a command begins, until it is counted */
     uint64_t grown_bytes;                 /* of the data, since the last flush */
@@ -168,6 +170,8 @@ const char *script_denial(const struct script *script, const struct command_spec
 
 /* `spec` may be NULL; `error` is empty after success. */
 void script_tally(struct script *script, const struct command_spec *spec, bool executed, struct span error);
+/* Before the script's own command, and before each that it calls. */
+void script_tally_keys(struct script *script, const struct command_spec *spec, const struct command *command);
 /* When it has answered. */
 void script_tally_end(struct script *script);
 /* Around a command, for SLOWLOG: the second takes what the first has returned. */

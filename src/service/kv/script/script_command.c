@@ -315,6 +315,7 @@ static bool execute_and_push(lua_State *lua, const struct command_spec *spec, co
     uint64_t bytes_before = call->kv->bytes, kept_before = call->kv->undo.bytes;
     bool metered = call->kv->meter.running;
     uint64_t counted = 0;
+    script_tally_keys(script, spec, command);
     int64_t begun_ns = script_time_begin(script, spec->op);
     if (metered) {
         counted = execute_metered(script, spec, command);

@@ -40,6 +40,7 @@ bool script_count_keys(struct script *script, const char *error)
     if (count < 0)
         return !kv_call_failed(call, "ERR Number of keys can't be negative");
     script->key_count = (uint32_t)count;
+    script_tally_keys(script, call->spec, call->command);
     return true;
 }
 

@@ -69,9 +69,21 @@ void script_tally(struct script *script, const struct command_spec *spec, bool e
     text_add_bytes(&text, (const char *)error.data, error.size);
 }
 
+void script_tally_keys(struct script *script, const struct command_spec *spec, const struct command *command)
+{
+    if (script->call->kv->shard.has_range || (spec->key_flags & KEY_NOT_KEY) != 0)
+        return;
+    struct command_keys keys = command_keys_of(spec, command);
+    for (struct span key; command_keys_next(&keys, &key);)
+        key_common_add(&script->keys, key);
+}
+
 void script_tally_end(struct script *script)
 {
     const struct kv_call *call = script->call;
+    const struct service_tally *tally = call->kv->tally;
+    if (key_common_span(&script->keys).size > 0 && tally != NULL && tally->keys != NULL)
+        tally->keys(tally->context, key_common_span(&script->keys));
     size_t size = strlen(script->error);
     struct span answer = kv_answer_since(call, call->reply_begin);
     if (size > 0 && (answer.size < size || answer.data == NULL || memcmp(answer.data, script->error, size) != 0))
