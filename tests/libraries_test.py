@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # test: long online
+# test: long online --shards 12
 """Real client libraries, and what people build on them, spread over three nodes.
 
 usage: libraries_test.py [--shards N] [Libraries.test_NAME]...
