@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # test: long
-"""A cluster of one accepts a loss. If that includes a transfer of keys, it asks for a recovery, which finds all keys."""
+"""A cluster of one accepts a loss. If that includes a transfer of keys, it asks for a recovery, which finds them."""
 import glob
 import re
 import shutil
