@@ -63,9 +63,8 @@ def check_scripts(client):
         assert settled(client, "FCALL", "read", "1", key) == key
     assert settled(client, "SCRIPT", "FLUSH") == "OK"
     assert settled(client, "EVALSHA", sha, "1", "k1").startswith("-NOSCRIPT")
-    strays = "redis.call('set', KEYS[1], 1) return redis.pcall('get', 'a')"
-    assert settled(client, "EVAL", strays, "1", "b").startswith("-CROSSGROUP")
-    assert settled(client, "EXISTS", "b") == 0
+    strays = "return {redis.call('exists', KEYS[1], 'a'), redis.pcall('get', 'k1')}"
+    assert settled(client, "EVAL", strays, "1", "b") == [0, "k1"]
     assert settled(client, "CONFIG", "SET", "maxmemory-policy", "allkeys-lfu") == "OK"
     assert all(isinstance(settled(client, "OBJECT", "FREQ", key), int) for key in sorted(KEYS)[:40])
 
@@ -77,8 +76,8 @@ def check_scripts_without_keys(client):
         assert replies == [1, 0, 1, 2, 3, 2], replies
     else:
         settled(client, "DEL", "a", "b")  # it may be the one that has failed
-    strays = "redis.call('set', 'b', 1) return redis.call('get', 'a')"
-    assert settled(client, "EVAL", strays, "0").startswith("-CROSSGROUP")
+    strays = "redis.call('set', 'b', 1) redis.call('set', 'a', 1) return redis.call('del', 'a', 'b')"
+    assert settled(client, "EVAL", strays, "0") == 2
     assert settled(client, "DEL", "a", "b") == 0
 
 

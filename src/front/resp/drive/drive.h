@@ -6,6 +6,7 @@
  * repeated, and its first stage locks all keys that it has needed so far, in the order of groups. That stage waits as
  * any whole transaction does, and cannot be part of a deadlock. A script that keeps finding new keys is at last
  * repeated with all shards held, where nothing is in its way. So is one that calls a command over a whole database.
+ * Many scripts on the same keys form a queue, so one that times out in it may wait again, for twice as long.
  *
  *     drive_script.c   a script's calls, as stages
  *     drive_attempt.c  whether a job is driven; repeating it; the stage that locks
@@ -26,7 +27,9 @@ struct drive_lessons {
     bool has_lost_keys; /* there were too many for `keys` */
     uint16_t held_op;   /* the groups that this command covers are held exclusively; 0: none are */
     uint32_t conflicts;
+    uint32_t doublings;  /* of its patience for locks, one for each wait that has timed out */
     int64_t troubled_ns; /* when it was first aborted for another reason; 0: never */
+    int64_t crowded_ns;  /* when it first found no memory to pause in */
     struct buffer keys;  /* a parcel of names */
 };
 

@@ -5,7 +5,8 @@
 #include "front/resp/tx/coordinator.h"
 
 enum {
-    CONFLICTS_MAX = 8,         /* before all shards are held */
+    CONFLICTS_MAX = 8, /* before all shards are held */
+    DOUBLINGS_MAX = 5,
     KEYS_BYTES_MAX = 32 << 10, /* of the names that are kept for the next attempt */
 };
 
@@ -77,7 +78,8 @@ void drive_note_keys(struct coordinator *coordinator, struct command command)
 bool drive_locks_first(const struct coordinator *coordinator)
 {
     const struct drive_lessons *lessons = &coordinator->lessons.drive;
-    return lessons->drives && (lessons->conflicts > 0 || lessons->held_op != 0 || coordinator->stages.holds_shards);
+    return lessons->drives &&
+           (lessons->conflicts + lessons->doublings > 0 || lessons->held_op != 0 || coordinator->stages.holds_shards);
 }
 
 static const char *deal_keys(struct coordinator *coordinator)
@@ -114,8 +116,9 @@ static void extend_patience(struct coordinator *coordinator)
 {
     struct front *front = coordinator->front;
     int64_t travel_ns = (coordinator->party_count + 1) * node_travel_ns(front->node);
-    coordinator->patience.until_ns =
-        await_begin(&front->access, node_request_timeout_ns(front->node) + travel_ns).until_ns;
+    uint32_t doublings = coordinator->stages.kind == STAGE_LOCKS ? coordinator->lessons.drive.doublings : 0;
+    int64_t timeout_ns = (node_request_timeout_ns(front->node) << doublings) + travel_ns;
+    coordinator->patience.until_ns = await_begin(&front->access, timeout_ns).until_ns;
 }
 
 /* A step's lease is what is left of the patience, and an empty step renews it. */
@@ -158,6 +161,8 @@ static bool outlasts_trouble(struct coordinator *coordinator)
 bool drive_may_repeat(struct coordinator *coordinator, struct span error)
 {
     struct drive_lessons *lessons = &coordinator->lessons.drive;
+    if (tx_text_begins(error, TX_ERROR_QUEUED))
+        return ++lessons->doublings <= DOUBLINGS_MAX;
     if (!tx_text_begins(error, "DEADLOCK"))
         return (tx_text_begins(error, TX_ERROR_STRAYS) || tx_text_begins(error, TX_ERROR_ENDED)) &&
                outlasts_trouble(coordinator);

@@ -1,30 +1,52 @@
 /* The calls of a driven script, as stages of its transaction (drive.h). */
+#include "base/compare.h"
+#include "base/time.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/tx/coordinator.h"
 #include "front/resp/tx/tx_state.h"
 #include "node/node_service_log.h"
 #include "service/kv/script/script_driven.h"
 
-enum { HEAP_SHARE = 8 }; /* all paused scripts of a front together may take this part of its heap */
+enum { CROWDED_REST_MS = 20 };
 
 static const char no_memory[] = "OOM the node has no memory left for scripts over several shards; nothing was executed";
 
 bool drive_is_script(struct command command)
 {
-    return front_runs_script(command_of_service(command.op));
+    return front_runs_script(command_of_service(command.op)) && command.op != OP_ROUTE_CONVERT;
 }
 
 /* ---- memory ---- */
 
-/* False: the front's scripts take too much. */
-static bool count_bytes(struct coordinator *coordinator)
+static void count_bytes(struct coordinator *coordinator)
 {
     struct drive *drive = &coordinator->drive;
     size_t *total = &tx_of(coordinator->front)->paused_script_bytes;
     *total -= drive->script_bytes;
     drive->script_bytes = drive->script != NULL ? driven_script_bytes(drive->script) : 0;
     *total += drive->script_bytes;
-    return *total <= heap_size(coordinator->front->heap) / HEAP_SHARE;
+}
+
+/* A script that is alone has only its own budget. */
+static bool is_crowded(const struct coordinator *coordinator)
+{
+    const struct front *front = coordinator->front;
+    size_t total = tx_of(front)->paused_script_bytes;
+    return total > coordinator->drive.script_bytes &&
+           total > smaller(front->reserve.limit / 2, heap_size(front->heap) / 4);
+}
+
+static const char *make_way(struct coordinator *coordinator)
+{
+    const struct front *front = coordinator->front;
+    int64_t *since_ns = &coordinator->lessons.drive.crowded_ns;
+    *since_ns = *since_ns != 0 ? *since_ns : front->now_ns;
+    drive_free(coordinator);
+    if (coordinator->depth > 0 || front->now_ns - *since_ns > node_request_timeout_ns(front->node))
+        return no_memory;
+    coordinator->repeats = true;
+    coordinator->patience.again_ns = front->now_ns + CROWDED_REST_MS * NS_PER_MS;
+    return NULL;
 }
 
 void drive_free(struct coordinator *coordinator)
@@ -32,7 +54,7 @@ void drive_free(struct coordinator *coordinator)
     driven_script_free(coordinator->drive.script);
     coordinator->drive.script = NULL;
     buffer_free(&coordinator->drive.scanned);
-    (void)count_bytes(coordinator);
+    count_bytes(coordinator);
 }
 
 /* ---- its description ---- */
@@ -148,7 +170,8 @@ static const char *follow(struct coordinator *coordinator, enum driven_end end)
     claim_log_entries(coordinator->connection);
     switch (end) {
     case DRIVEN_CALLS:
-        return count_bytes(coordinator) ? plan_call(coordinator, called(coordinator)) : no_memory;
+        count_bytes(coordinator);
+        return is_crowded(coordinator) ? make_way(coordinator) : plan_call(coordinator, called(coordinator));
     case DRIVEN_ANSWERS:
         return add_answer(coordinator, output);
     case DRIVEN_FAILS:

@@ -8,6 +8,7 @@
 #include "service/kv/shard/kv_shard_rules.h"
 #include "service/kv/transfer/transfer_settle.h"
 #include "service/kv/tx/tx_test.h"
+#include "service/kv/tx/tx_driven.h"
 
 enum { MIDDLE = 8192, PARENT = 0, TWIN = 1, SIDES = 2 };
 
@@ -484,8 +485,10 @@ static void test_a_script_that_strays_is_undone(void **state)
     directory_init(&directory, test->other);
     kv_follow_directory(test->kv, &directory);
     split(test, 2, MIDDLE);
-    const char *answer = kv_test_run(test, "EVAL redis.call('incr',KEYS[1]);pcall(redis.pcall,'get','a') 1 b");
-    assert_non_null(strstr(answer, "-CROSSGROUP the script named a key of another shard"));
+    static const char strays[] = "EVAL redis.call('incr',KEYS[1]);pcall(redis.pcall,'get','a') 1 b";
+    assert_string_equal(kv_test_run(test, strays), TX_SCRIPT_STRAYS);
+    test->level = LEVEL_SHARDS;
+    assert_non_null(strstr(kv_test_run(test, strays), "-CROSSGROUP the script named a key of another shard"));
     expect(test, "GET b", "$1|2|");
     expect(test, "EVAL return(redis.call('get','c')) 1 b", "$1|3|");
     kv_test_free(test);
@@ -500,6 +503,9 @@ static void test_a_script_cannot_ask_a_shard_about_the_cluster(void **state)
     directory_init(&directory, test->other);
     kv_follow_directory(test->kv, &directory);
     split(test, 2, MIDDLE);
+    assert_string_equal(kv_test_run(test, "EVAL return(redis.call('dbsize')) 1 b"), TX_SCRIPT_STRAYS);
+    assert_string_equal(kv_test_run(test, "EVAL return(redis.call('pubsub','numpat')) 1 b"), TX_SCRIPT_STRAYS);
+    test->level = LEVEL_SHARDS;
     assert_non_null(strstr(kv_test_run(test, "EVAL return(redis.call('dbsize')) 1 b"), "over a whole database"));
     assert_non_null(strstr(kv_test_run(test, "EVAL return(redis.call('pubsub','numpat')) 1 b"), "send PUBSUB alone"));
     kv_test_free(test);

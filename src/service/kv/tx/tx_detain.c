@@ -130,6 +130,8 @@ static bool gives_up(struct kv_call *call, const struct detained *detained, bool
         answer_about(call, deadlock_head(kv), ", which may wait for it; it is aborted: begin it again");
     else if (!overdue)
         return false;
+    else if (driven_is_queued(call, &detained->command))
+        return true;
     else if (kv->tx.hindrance.kind == HINDERED_KEY)
         answer_about(call, "TRYAGAIN a key is held by transaction ",
                      ", which has not ended within request-timeout; nothing was executed (see TX.LIST)");

@@ -164,3 +164,31 @@ bool driven_yields(const struct kv *kv, const struct tx_step *step)
         return kv->tx.hindrance.kind == HINDERED_ANY || kv->tx.hindrance.kind == HINDERED_BEHIND;
     return !part_find(kv, kv->tx.hindrance.holder, &holder) || !holder.driven || holder.state != TX_PREPARED;
 }
+
+static bool waits_for_driven_parts(const struct kv *kv)
+{
+    struct tx_part holder;
+    if (kv->tx.hindrance.kind == HINDERED_KEY)
+        return part_find(kv, kv->tx.hindrance.holder, &holder) && holder.driven && holder.due_ms > kv->now_ms;
+    return (kv->tx.hindrance.kind == HINDERED_ANY || kv->tx.hindrance.kind == HINDERED_BEHIND) &&
+           kv_row_count(kv, TIMES) == kv->tx.parts && kv->tx.parts > kv->tx.prepared;
+}
+
+bool driven_is_queued(struct kv_call *call, const struct command *command)
+{
+    struct tx_step step;
+    struct command meant = *command;
+    while (command_unwrap(&meant, &meant))
+        ;
+    const struct command_spec *spec = command_of_service(meant.op);
+    bool is_step = step_open(command, &step) && driven_has_own_rules(&step);
+    bool is_script = spec != NULL && spec->group == GROUP_SCRIPTING && command_has_keys(spec) &&
+                     spec->op != OP_ROUTE_CONVERT;
+    if (!(is_step || is_script) || !waits_for_driven_parts(call->kv))
+        return false;
+    if (is_step)
+        kv_call_error(call, TX_ERROR_QUEUED);
+    else
+        (void)reply_append(call->reply, span_string(TX_SCRIPT_STRAYS));
+    return true;
+}

@@ -10,7 +10,11 @@
  * - Its commands see the transaction's time, and so a key that was there when it was locked does not expire for them.
  *   The shard keeps such keys, and their other readers wait.
  * - It takes keys out of the order of groups, so it never waits for them, and fails with DEADLOCK at once. The front
- *   then repeats the transaction, and first takes the keys that it now knows, in order and waiting. */
+ *   then repeats the transaction, and first takes the keys that it now knows, in order and waiting.
+ *
+ * A driven transaction that stalls loses its lease. So a script whose time is over while it waits for such transactions
+ * is in a queue that moves. It gets TX_ERROR_QUEUED, or TX_SCRIPT_STRAYS if it is not driven yet, and may wait again.
+ */
 #ifndef LOCKSTEP_SERVICE_KV_TX_DRIVEN_H
 #define LOCKSTEP_SERVICE_KV_TX_DRIVEN_H
 
@@ -20,6 +24,8 @@
 enum { LEVEL_DRIVEN_SCRIPTS = 11 };
 
 #define TX_SCRIPT_STRAYS SERVICE_DEFERRED " script "
+#define TX_ERROR_QUEUED                                                                                                \
+    "TRYAGAIN other scripts over several shards have held its keys for too long; nothing was executed"
 
 enum tx_manner {
     TX_DRIVEN = 1 << 0,
@@ -66,5 +72,7 @@ bool driven_outlives(const struct kv *kv, const struct tx_part *part, uint32_t d
 /* Does this decide whether the step waits? Must it then give up, for the present hindrance? */
 bool driven_has_own_rules(const struct tx_step *step);
 bool driven_yields(const struct kv *kv, const struct tx_step *step);
+/* For a command whose time is over. True: it is a script in such a queue, and has been answered. */
+bool driven_is_queued(struct kv_call *call, const struct command *command);
 
 #endif
