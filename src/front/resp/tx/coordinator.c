@@ -3,6 +3,7 @@
 #include "front/resp/tx/coordinator.h"
 
 #include "front/resp/multi/front_watch.h"
+#include "front/resp/tx/tx_loans.h"
 #include "front/resp/tx/tx_state.h"
 
 void coordinator_list(struct coordinator *coordinator)
@@ -49,6 +50,7 @@ static void destroy(struct coordinator *coordinator)
         buffer_free(&party->answers);
         buffer_free(&party->versions);
     }
+    loans_destroy(coordinator);
     heap_free(coordinator->front->heap, coordinator->parties);
     heap_free(coordinator->front->heap, coordinator->moves);
     heap_free(coordinator->front->heap, coordinator->routes);

@@ -39,6 +39,7 @@ enum join {
     JOIN_ARRAY, /* each piece gives an array of one value */
     JOIN_SUM,
     JOIN_OK,
+    JOIN_STREAMS, /* each piece gives null, or an array or map of one stream */
 };
 
 /* Which party executes a command, or a piece of one. A piece has one key. */
@@ -90,6 +91,7 @@ struct stages {
     /* Of the present one: */
     enum stage_kind { STAGE_NONE, STAGE_KEYS, STAGE_ALL_GROUPS, STAGE_CHECKS, STAGE_LOCKS, STAGE_SCRIPT } kind;
     bool guarded, holds_shards;
+    bool has_loans;           /* it is not driven, and its first stage locks the keys of all (tx_loans.h) */
     uint32_t command_parties; /* so many of the first parties have keys of commands */
     struct buffer commands;
     size_t begin, end; /* of the present stage's commands */
@@ -139,6 +141,7 @@ struct coordinator {
     uint32_t command_count, route_count, route_capacity;
     struct route *routes; /* in the order of the commands */
     bool has_pieces;      /* a command was cut into several */
+    bool checks_pieces;   /* they all run before the step that decides, and an error in one undoes the others */
     struct buffer whole;  /* in a sharded cluster: the encoded command, for a repetition (tx_span.c) */
     bool repeats;         /* it was aborted by a split or a conflict, and its job goes to a new transaction */
     bool in_order;        /* it is such a repetition, and takes its groups one after the other */
@@ -149,7 +152,8 @@ struct coordinator {
     struct stages stages;
     struct drive drive;
     struct lessons lessons;
-    struct buffer kept; /* a parcel that names the keys of a host which is not the last group */
+    struct loan_job *loans; /* NULL: the moves are all planned (tx_loans.h) */
+    struct buffer kept;     /* a parcel that names the keys of a host which is not the last group */
 };
 
 static inline bool coordinator_has_token(const struct coordinator *coordinator)
@@ -228,6 +232,7 @@ void plan_commit(struct coordinator *coordinator);
 struct party *plan_party_in(struct coordinator *coordinator, uint32_t group);
 struct party *plan_party_of(struct coordinator *coordinator, struct span key);
 bool plan_is_shard(const struct coordinator *coordinator, uint32_t party);
+enum join plan_join_of(const struct coordinator *coordinator, const struct command *command);
 /* For stages. The first forgets the last moves, and leaves no party involved. */
 void plan_clear(struct coordinator *coordinator);
 const char *plan_involve(struct coordinator *coordinator, uint32_t group);
@@ -263,8 +268,17 @@ void read_round(struct coordinator *coordinator);
 /* tx_cut.c */
 /* JOIN_NOT: the command cannot be executed key by key. */
 enum join cut_join_of(const struct command *command);
-/* Appends, as one argument, the piece for the next key among `arguments`. False: the heap is full. */
-bool cut_piece(const struct command *command, struct span *arguments, struct buffer *out);
+/* The arguments that each piece repeats, and those of which each takes the next. */
+struct cutting {
+    const struct command *command;
+    struct span options, keys, ids;
+    uint32_t option_count;
+};
+struct cutting cut_begin(const struct command *command);
+/* Appends, as one argument, the piece for the next key. False: the heap is full. */
+bool cut_piece(struct cutting *cutting, struct buffer *out);
+/* The first answer to a piece that is an error, or nothing. */
+struct span cut_first_error(struct coordinator *coordinator);
 /* The party's next answer that has not been taken. */
 struct span cut_take_answer(struct party *party);
 /* Appends the answer to each command, from the answers of the parties. */

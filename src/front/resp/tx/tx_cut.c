@@ -1,7 +1,32 @@
-/* Commands that treat each of their keys alone, such as MGET, MSET and DEL. In a sharded cluster they are cut into one
- * piece for each key, so that no value travels between shards. The front joins the answers. */
+/* Commands that treat each of their keys alone, such as MGET, MSET, DEL and XREAD. In a sharded cluster they are cut
+ * into one piece for each key, so that no value travels between shards. The front joins the answers. */
 #include "front/resp/core/front_text.h"
 #include "front/resp/tx/coordinator.h"
+
+/* Without keys if the command is malformed. */
+static struct cutting cut_streams(const struct command *command)
+{
+    struct cutting cutting = {.command = command};
+    struct command_keys keys = command_keys_of(command_of_service(command->op), command);
+    struct span key;
+    if (!command_keys_next(&keys, &key))
+        return cutting;
+    const uint8_t *first = key.data - ARGUMENT_HEADER_SIZE;
+    cutting.options = span_of(command->arguments.data, (size_t)(first - command->arguments.data));
+    cutting.option_count = keys.place - 1;
+    do
+        cutting.ids = keys.rest;
+    while (command_keys_next(&keys, &key));
+    cutting.keys = span_of(first, (size_t)(cutting.ids.data - first));
+    return cutting;
+}
+
+struct cutting cut_begin(const struct command *command)
+{
+    if (command->op == OP_XREAD || command->op == OP_XREADGROUP)
+        return cut_streams(command);
+    return (struct cutting){.command = command, .keys = command->arguments};
+}
 
 enum join cut_join_of(const struct command *command)
 {
@@ -15,26 +40,28 @@ enum join cut_join_of(const struct command *command)
     case OP_EXISTS:
     case OP_TOUCH:
         return JOIN_SUM;
+    case OP_XREAD:
+    case OP_XREADGROUP:
+        return cut_streams(command).keys.size > 0 ? JOIN_STREAMS : JOIN_NOT;
     default:
         return JOIN_NOT;
     }
 }
 
-bool cut_piece(const struct command *command, struct span *arguments, struct buffer *out)
+bool cut_piece(struct cutting *cutting, struct buffer *out)
 {
-    uint32_t count = command->op == OP_MSET ? 2 : 1;
-    struct span own = *arguments, argument;
-    for (uint32_t i = 0; i < count; i++)
-        (void)argument_next(arguments, &argument);
-    own.size -= arguments->size;
-    uint8_t *size = buffer_grow(out, ARGUMENT_HEADER_SIZE);
-    if (size == NULL)
+    const struct command *command = cutting->command;
+    struct span second = {0}, key = {0};
+    (void)argument_next(&cutting->keys, &key);
+    bool has_second = argument_next(command->op == OP_MSET ? &cutting->keys : &cutting->ids, &second);
+    if (buffer_grow(out, ARGUMENT_HEADER_SIZE) == NULL)
         return false;
-    store_u32(size, (uint32_t)(COMMAND_HEADER_SIZE + own.size));
-    size_t at = command_begin(out, command->op, command->flags, count);
-    if (at == SIZE_MAX || !buffer_append(out, own.data, own.size))
+    size_t at = command_begin(out, command->op, command->flags, cutting->option_count + 1 + has_second);
+    if (at == SIZE_MAX || !buffer_append(out, cutting->options.data, cutting->options.size) ||
+        !command_argument(out, key) || (has_second && !command_argument(out, second)))
         return false;
     command_end(out, at);
+    store_u32(out->data + at - ARGUMENT_HEADER_SIZE, (uint32_t)(out->size - at));
     return true;
 }
 
@@ -43,6 +70,44 @@ struct span cut_take_answer(struct party *party)
     struct span rest = span_from(buffer_span(&party->answers), party->answers_taken), answer = resp_next(&rest);
     party->answers_taken += answer.size;
     return answer;
+}
+
+static void rewind_answers(struct coordinator *coordinator)
+{
+    for (uint32_t i = 0; i < coordinator->party_count; i++)
+        coordinator->parties[i].answers_taken = 0;
+}
+
+struct span cut_first_error(struct coordinator *coordinator)
+{
+    rewind_answers(coordinator);
+    for (uint32_t i = 0; i < coordinator->route_count; i++) {
+        struct span answer = cut_take_answer(&coordinator->parties[coordinator->routes[i].party]);
+        if (tx_text_begins(answer, "-"))
+            return answer;
+    }
+    return (struct span){0};
+}
+
+/* `shape` is the answer for a stream that has something, or else any. Without memory it appends nothing. */
+static void join_streams(struct coordinator *coordinator, const struct route *first, struct buffer *out)
+{
+    struct buffer streams = {.heap = out->heap};
+    struct span shape = {0}, error = {0};
+    uint64_t count = 0;
+    bool whole = true;
+    for (const struct route *route = first; route < first + first->pieces; route++) {
+        struct span answer = cut_take_answer(&coordinator->parties[route->party]), stream = resp_elements(answer);
+        error = error.size == 0 && tx_text_begins(answer, "-") ? answer : error;
+        shape = count == 0 ? answer : shape;
+        count += stream.size > 0;
+        whole = whole && answer.size > 0 && buffer_append(&streams, stream.data, stream.size);
+    }
+    if (error.size > 0 || (whole && count == 0))
+        (void)reply_append(out, error.size > 0 ? error : shape);
+    else if (whole && (tx_text_begins(shape, "%") ? reply_map(out, count) : reply_array(out, count)))
+        (void)reply_append(out, buffer_span(&streams));
+    buffer_free(&streams);
 }
 
 /* The first error of a piece is the answer to the whole command. A piece that writes and fails aborts the transaction
@@ -75,12 +140,13 @@ static void join(struct coordinator *coordinator, const struct route *first, str
 
 void cut_join_all(struct coordinator *coordinator, struct buffer *out)
 {
-    for (uint32_t i = 0; i < coordinator->party_count; i++)
-        coordinator->parties[i].answers_taken = 0;
+    rewind_answers(coordinator);
     for (uint32_t i = 0; i < coordinator->route_count; i += coordinator->routes[i].pieces) {
         const struct route *route = &coordinator->routes[i];
         if (route->join == JOIN_NOT)
             (void)reply_append(out, cut_take_answer(&coordinator->parties[route->party]));
+        else if (route->join == JOIN_STREAMS)
+            join_streams(coordinator, route, out);
         else
             join(coordinator, route, out);
     }

@@ -3,7 +3,7 @@
 #include "front/resp/core/front_rules.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/shards/shards_rules.h"
-#include "front/resp/tx/coordinator.h"
+#include "front/resp/tx/tx_loans.h"
 #include "service/kv/kv_room.h"
 #include "service/kv/once/kv_once.h"
 
@@ -40,7 +40,8 @@ const char *coordinator_take_step(struct coordinator *coordinator, const struct 
     buffer_clear(&party->parcel);
     (void)buffer_append(&party->answers, answers.data, answers.size - values.size);
     if ((move->flags & TX_DECIDE) == 0)
-        return pass_on(coordinator, move, resp_content(values));
+        return coordinator->loans != NULL ? loans_take(coordinator, resp_content(values))
+                                          : pass_on(coordinator, move, resp_content(values));
     coordinator_conclude(coordinator, TX_COMMIT);
     return NULL;
 }
@@ -63,17 +64,33 @@ static bool is_repeated(struct coordinator *coordinator, struct span error)
     return true;
 }
 
-/* Nothing need be returned to a group of whose keys none has changed. */
-static void next_move(struct coordinator *coordinator)
+/* Nothing need be returned to a group of whose keys none has changed. Returns an error, or nothing. */
+static struct span pass_move(struct coordinator *coordinator)
 {
     const struct move *moves = coordinator->moves;
+    if (coordinator->loans != NULL) {
+        const char *error = loans_go_on(coordinator);
+        return error != NULL ? span_string(error) : (struct span){0};
+    }
+    if (coordinator->checks_pieces && coordinator->move + 2 == coordinator->move_count) {
+        struct span error = cut_first_error(coordinator);
+        if (error.size > 0)
+            return span_of(error.data + 1, error.size - strlen("-\r\n"));
+    }
     do
         coordinator->move++;
     while (coordinator->move < coordinator->move_count && moves[coordinator->move].flags == TX_RETURN &&
            coordinator->parties[moves[coordinator->move].party].parcel.size == 0);
+    return (struct span){0};
+}
+
+static void next_move(struct coordinator *coordinator)
+{
+    struct span error = pass_move(coordinator);
     coordinator->patience.again_ns = 0;
     bool ends_stage = coordinator->move == coordinator->move_count && coordinator->stages.kind != STAGE_NONE;
-    struct span error = ends_stage ? stages_go_on(coordinator) : (struct span){0};
+    if (ends_stage)
+        error = stages_go_on(coordinator);
     if (error.size > 0 && is_repeated(coordinator, error))
         return;
     if (error.size > 0)
@@ -91,7 +108,7 @@ static bool hear_of_token(struct coordinator *coordinator, const struct move *mo
 {
     struct span value = answer->kind == ANSWER_VALUE ? answer->bytes : (struct span){0};
     struct buffer *failure = &coordinator->once.failure, reply = {.heap = coordinator->front->heap};
-    if (move->flags == TX_HOST && coordinator->once.of_script && once_reply_asks_again(resp_elements(value))) {
+    if ((move->flags & TX_HOST) != 0 && coordinator->once.of_script && once_reply_asks_again(resp_elements(value))) {
         value = resp_elements(value);
         (void)reply_append(&reply, resp_next(&value));
     } else if ((move->flags & (TX_DECIDE | MOVE_LOOK)) == 0) {

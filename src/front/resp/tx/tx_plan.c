@@ -4,6 +4,9 @@
  * to one group, which executes all, and get back those that changed. Groups are taken in descending order, by all
  * fronts, so whole transactions never wait for each other in a circle; the last one decides, in the same step.
  *
+ * Between shards, commands that declare all their keys borrow only what they need, and have moves of their own
+ * (tx_loans.h). The rest of this comment is about the others.
+ *
  * Of a long queue, a shard lends only an excerpt (service/kv/tx/tx_excerpt.h). The host is the last group, unless a
  * shard has refused to lend such a queue whole. In the next attempt that shard only locks its keys in its turn, and is
  * the host when all others have lent theirs. Commands without keys need `default` as the host, so then none refuses.
@@ -14,7 +17,7 @@
 #include "base/array.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/shards/sharded.h"
-#include "front/resp/tx/coordinator.h"
+#include "front/resp/tx/tx_loans.h"
 #include "service/directory/directory_keys.h"
 #include "service/directory/directory_transfers.h"
 #include "service/kv/kv_exec.h"
@@ -94,8 +97,9 @@ void plan_clear(struct coordinator *coordinator)
 {
     coordinator->move = coordinator->move_count = 0;
     coordinator->command_count = coordinator->route_count = 0;
-    coordinator->has_pieces = false;
+    coordinator->has_pieces = coordinator->checks_pieces = false;
     buffer_clear(&coordinator->kept);
+    loans_destroy(coordinator);
     for (struct party *party = coordinator->parties; party < coordinator->parties + coordinator->party_count; party++) {
         party->involved = false;
         party->count = 0;
@@ -159,11 +163,14 @@ const char *plan_involve_all_of(struct coordinator *coordinator, struct command 
     return error;
 }
 
-/* The record of ONCE is made of whole answers, so nothing is cut under a token, unless a driven job joins the
- * pieces before it commits. */
-static enum join join_of(const struct coordinator *coordinator, const struct command *command)
+/* The record of ONCE is made of whole answers, so nothing is cut under a token, unless a driven job joins the pieces
+ * before it commits. An error for one stream of XREADGROUP must undo the others, so that is cut only if it is the whole
+ * transaction. */
+enum join plan_join_of(const struct coordinator *coordinator, const struct command *command)
 {
-    bool may_cut = !coordinator_has_token(coordinator) || coordinator->lessons.drive.drives;
+    bool may_cut = command->op == OP_XREADGROUP
+                       ? command->whole.data == coordinator->whole.data
+                       : !coordinator_has_token(coordinator) || coordinator->lessons.drive.drives;
     return shards_hide_groups(coordinator->front) && may_cut ? cut_join_of(command) : JOIN_NOT;
 }
 
@@ -180,7 +187,7 @@ static const char *survey(struct coordinator *coordinator, struct span commands,
     for (struct command command; error == NULL && next_of_service(&commands, &command);) {
         uint32_t first = group_of(coordinator->front, command);
         struct command_keys keys = keys_of(command);
-        bool is_cut = join_of(coordinator, &command) != JOIN_NOT;
+        bool is_cut = plan_join_of(coordinator, &command) != JOIN_NOT;
         out->wraps |= command_wraps(command.op);
         out->has_keyless |= !has_keys(command);
         out->travels |= coordinator->whole.size > 0 && span_has_patterns(command);
@@ -251,24 +258,30 @@ bool plan_add_route(struct coordinator *coordinator, struct party *party, enum j
 static bool deal_pieces(struct coordinator *coordinator, const struct command *command, enum join join)
 {
     uint32_t first = coordinator->route_count;
-    for (struct span rest = command->arguments; rest.size > 0;) {
-        struct span from_key = rest, key = {0};
+    for (struct cutting cutting = cut_begin(command); cutting.keys.size > 0;) {
+        struct span from_key = cutting.keys, key = {0};
         (void)argument_next(&from_key, &key);
         struct party *party = plan_party_of(coordinator, key);
-        if (!cut_piece(command, &rest, &party->commands) || !plan_add_route(coordinator, party, join))
+        if (!cut_piece(&cutting, &party->commands) || !plan_add_route(coordinator, party, join))
             return false;
     }
     coordinator->routes[first].pieces = coordinator->route_count - first;
     coordinator->has_pieces |= coordinator->routes[first].pieces > 1;
+    coordinator->checks_pieces = coordinator->has_pieces && command->op == OP_XREADGROUP;
     return true;
 }
 
-/* `host`: NULL unless values travel. */
+/* `host`: NULL unless whole values travel. */
 static bool deal(struct coordinator *coordinator, struct span commands, struct span watched, struct party *host)
 {
     for (struct command command; next_of_service(&commands, &command);) {
-        enum join join = host == NULL ? join_of(coordinator, &command) : JOIN_NOT;
+        enum join join = host == NULL ? plan_join_of(coordinator, &command) : JOIN_NOT;
+        bool is_hosted = false;
         coordinator->command_count++;
+        if (coordinator->loans != NULL && !loans_deal(coordinator, command, &is_hosted))
+            return false;
+        if (is_hosted)
+            continue;
         if (join != JOIN_NOT) {
             if (!deal_pieces(coordinator, &command, join))
                 return false;
@@ -385,8 +398,21 @@ static void add_moves(struct coordinator *coordinator, const struct survey *foun
             add(coordinator, places[i], (travels ? TX_RETURN : 0u) | (commits && places[i] != home ? TX_PREPARE : 0u));
     if (home != host)
         add(coordinator, host, TX_PREPARE);
+    if (coordinator->checks_pieces)
+        add(coordinator, home, 0);
     if (commits || !travels)
         add(coordinator, home, commits ? TX_DECIDE : 0);
+}
+
+static const char *plan_moves(struct coordinator *coordinator, const struct survey *found, bool commits, uint32_t host,
+                              uint32_t home)
+{
+    if (coordinator->loans == NULL) {
+        add_moves(coordinator, found, commits, host, home);
+        return NULL;
+    }
+    coordinator->loans->place_count = descending(coordinator, coordinator->loans->places);
+    return loans_start(coordinator, commits, home);
 }
 
 const char *plan_commands(struct coordinator *coordinator, struct span commands, struct span watched)
@@ -398,20 +424,27 @@ const char *plan_commands(struct coordinator *coordinator, struct span commands,
         error = plan_involve(coordinator, 0);
     if (error != NULL)
         return error;
+    bool lends = found.travels && loans_suit(coordinator, commands);
+    if (lends && loans_reach(coordinator, commands) < commands.size) {
+        if (coordinator->whole.size > 0)
+            return stages_begin(coordinator, commands, watched);
+        lends = false;
+    }
     uint32_t host = found.travels ? host_party(coordinator) : last_party(coordinator);
     bool whole = coordinator->depth == 0;
     uint32_t home = coordinator_has_token(coordinator) ? home_of_token(coordinator, commands, &found, host) : host;
     if (home != host && found.wraps)
         return "CROSSGROUP under ONCE, a transaction with GUARD cannot watch a key of a group that is older than those "
                "of its commands; nothing was executed";
-    if (!deal(coordinator, commands, watched, found.travels ? &coordinator->parties[host] : NULL) ||
+    if ((lends && !loans_create(coordinator)) ||
+        !deal(coordinator, commands, watched, found.travels && !lends ? &coordinator->parties[host] : NULL) ||
         (coordinator_has_token(coordinator) &&
          !once_identify(coordinator, commands, commands_span(coordinator, &found))))
         return no_memory;
-    add_moves(coordinator, &found, whole, host, home);
+    error = plan_moves(coordinator, &found, whole, host, home);
     if (coordinator->id.node == 0)
         coordinator->home = whole ? home : coordinator->moves[0].party;
-    return NULL;
+    return error;
 }
 
 const char *plan_stage(struct coordinator *coordinator, struct span commands, struct span watched, bool commits)
@@ -427,12 +460,17 @@ const char *plan_stage(struct coordinator *coordinator, struct span commands, st
         coordinator->home = has_token
                                 ? home_of_token(coordinator, buffer_span(&coordinator->stages.commands), &found, last)
                                 : last;
-    if (!deal(coordinator, commands, watched, found.travels ? &coordinator->parties[last] : NULL) ||
+    const struct stages *stages = &coordinator->stages;
+    struct span later = span_from(buffer_span(&stages->commands), stages->end);
+    bool locks = stages->has_loans && first && !stages->holds_shards && later.size > 0;
+    bool lends = locks || (found.travels && (stages->has_loans || coordinator->lessons.drive.drives) &&
+                           loans_suit(coordinator, commands));
+    if ((lends && !loans_create(coordinator)) || (locks && !loans_lock(coordinator, later)) ||
+        !deal(coordinator, commands, watched, found.travels && !lends ? &coordinator->parties[last] : NULL) ||
         (first && has_token &&
          !once_identify(coordinator, buffer_span(&coordinator->stages.commands), commands_span(coordinator, &found))))
         return no_memory;
-    add_moves(coordinator, &found, commits, last, commits ? coordinator->home : last);
-    return NULL;
+    return plan_moves(coordinator, &found, commits, last, commits ? coordinator->home : last);
 }
 
 const char *plan_enlist(struct coordinator *coordinator, uint32_t outsider)

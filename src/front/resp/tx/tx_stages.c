@@ -4,13 +4,15 @@
  * Commands over a whole database, and changes to scripts, functions and settings, hold every shard exclusively
  * (TX_EXCLUSIVE). They go to all shards in stages of their own, between the stages of the other commands.
  *
+ * A command with keys of several shards may need a new stage too (tx_loans.h). The first stage then locks all keys.
+ *
  * A command under GUARD runs without its guard, in parts that make readers wait (TX_GUARDED). A later stage checks the
  * tokens in the shards of their locks. A lease that has ended never comes back, so all tokens held at the first check,
  * and that is when the transaction takes effect. If a token is stale, the transaction is repeated without the commands
  * that it guards.
  *
  * In a job whose scripts the front drives, each script has stages of its own (drive/drive.h). */
-#include "front/resp/tx/coordinator.h"
+#include "front/resp/tx/tx_loans.h"
 #include "service/kv/once/kv_once.h"
 
 static const char no_memory[] = "OOM no memory left to hold the request";
@@ -187,6 +189,8 @@ static const char *plan_next_commands(struct coordinator *coordinator, struct sp
     struct buffer stripped = {.heap = coordinator->front->heap};
     bool drives = coordinator->lessons.drive.drives;
     advance(coordinator);
+    if ((stages->has_loans || drives) && stages->kind == STAGE_KEYS)
+        stages->end = stages->begin + loans_reach(coordinator, present_commands(stages));
     bool commits = stages->end == stages->commands.size && !stages->guarded && !coordinator_has_token(coordinator) &&
                    !adds_libraries(coordinator) && !drives;
     plan_clear(coordinator);
@@ -232,6 +236,7 @@ const char *stages_begin(struct coordinator *coordinator, struct span commands, 
     const char *error = find_parties(coordinator);
     if (error != NULL)
         return error;
+    stages->has_loans = !coordinator->lessons.drive.drives && loans_suit(coordinator, commands);
     return (drive_locks_first(coordinator) ? drive_plan_locks : plan_next_commands)(coordinator, watched);
 }
 

@@ -5,7 +5,7 @@
  * first change of a key in an epoch saves the draft before it; a child's abort goes back to those, and its commit is
  * nothing at all. */
 #include "base/panic.h"
-#include "service/kv/tx/tx_internal.h"
+#include "service/kv/tx/tx_loan.h"
 
 static const char DRAFTS[] = "tx drafts", SAVED[] = "tx saved", MESSAGES[] = "tx messages";
 enum { DRAFT_SIZE = 20, EPOCH_AT = TX_ID_SIZE, SAVED_DB_AT = TX_ID_SIZE + 4 };
@@ -242,6 +242,7 @@ void drafts_drop(struct kv *kv, struct tx_part *part, uint32_t databases)
 void drafts_end(struct kv *kv, struct tx_id id, bool commits)
 {
     struct item item;
+    stashes_end(kv, id);
     for (struct kv_row_walk walk = kv_row_walk(kv, DRAFTS, tx_key(id)); kv_row_next(&walk, &item);) {
         struct place place = place_in(item, TX_ID_SIZE);
         struct buffer name;

@@ -5,7 +5,7 @@
 #include "service/kv/transfer/transfer.h"
 #include "service/kv/tx/tx_ablation.h"
 #include "service/kv/tx/tx_driven.h"
-#include "service/kv/tx/tx_internal.h"
+#include "service/kv/tx/tx_loan.h"
 
 #define OTHER_ENDS                                                                                                     \
     "its node was given up, a key of it was evicted, or TX.RESOLVE ended it; nothing of it has taken effect"
@@ -235,6 +235,8 @@ static bool run_commands(struct kv_call *call, const struct tx_step *step, struc
         return blind_run(call, step, part);
     if (part->outsider_count == 0 && deletion_suits(call, step))
         return deletion_run(call, step, part);
+    if (stash_suits(step))
+        return stash_run(call, step, part);
     bool for_all = (step->head.flags & TX_EXCLUSIVE) != 0 && exclusive_is_for_all_groups(step);
     return (for_all ? exclusive_run : workspace_run)(call, step, part);
 }

@@ -1,7 +1,8 @@
 /* The workspace of a step. Commands do not know of it: empty databases stand in for the real ones, and a key is copied
  * there when it is first looked for. So a step that meets a lock half-way has changed nothing.
  *
- * A command over keys of several groups runs in one of them, whose workspace has the others' values as *guests*. */
+ * A command over keys of several groups runs in one of them, whose workspace has the others' values as *guests*. Those
+ * travel as DUMP writes them, or between shards as loans (tx_loan.h). */
 #include "base/panic.h"
 #include "service/directory/directory.h"
 #include "service/kv/dump/kv_dump.h"
@@ -9,6 +10,7 @@
 #include "service/kv/kv_exec.h"
 #include "service/kv/kv_meter.h"
 #include "service/kv/tx/tx_excerpt.h"
+#include "service/kv/tx/tx_loan.h"
 
 enum {
     COPIES = 4,      /* of a string: here, as a draft, as the value, and for a checkpoint; of a name, in rows */
@@ -27,6 +29,7 @@ struct workspace {
     struct items guests;                 /* key */
     struct buffer wanted;                /* a parcel of keys that must be borrowed too */
     struct excerpts excerpts;            /* among the guests */
+    struct loans loans;
     struct meter_step meter;
     const char *error;
     bool receiving; /* guests */
@@ -179,6 +182,14 @@ struct spot tx_step_find_to_delete(struct kv_call *call, struct span key)
     return spot;
 }
 
+struct spot workspace_find_bare(struct kv *kv, uint32_t db, struct span key)
+{
+    kv->tx.workspace->deleting = true;
+    struct spot spot = tx_workspace_find(kv, db, key);
+    kv->tx.workspace->deleting = false;
+    return spot;
+}
+
 static struct spot spot_of(struct kv *kv, struct item touched)
 {
     return kv_store_find(kv, touched.key.data[0], kv_key_name(touched.key, 1));
@@ -208,6 +219,17 @@ bool tx_step_wants(struct kv *kv, uint32_t db, struct span key)
     else if (!tx_parcel_add(&space->wanted, (struct tx_parcelled){db, key, {0}}))
         space->error = KV_ERROR_MEMORY;
     return true;
+}
+
+static bool has_loans(const struct workspace *space)
+{
+    return (space->step->head.flags & TX_LOANS) != 0;
+}
+
+static void note_error(struct workspace *space, const char *error)
+{
+    if (error != NULL)
+        space->error = error;
 }
 
 /* Takes over the value. */
@@ -251,26 +273,31 @@ static void lend(struct kv *kv, struct buffer *parcel, const struct spot *spot)
     buffer_free(&excerpt);
 }
 
-static void unpack(struct kv_call *call, struct tx_parcelled item)
+static const char *unpack_dump(struct kv_call *call, struct tx_parcelled item)
 {
     struct workspace *space = call->kv->tx.workspace;
-    struct kv_call inner = *call;
     struct spot spot = tx_workspace_find(call->kv, item.db, item.key);
     struct span wish = excerpt_take_label(&item.value);
     const uint8_t *deadline = span_take(&item.value, 8);
     const char *error;
-    inner.db = item.db;
-    inner.bytes_max = call->kv->admitted_max;
     if (deadline == NULL)
-        error = kv_call_delete(&inner, &spot) ? NULL : KV_ERROR_MEMORY;
+        error = kv_call_delete(call, &spot) ? NULL : KV_ERROR_MEMORY;
     else if (wish.size > 0 && !space->receiving)
-        error = excerpt_take_back(&inner, item.key, wish, item.value, (int64_t)load_u64(deadline));
+        error = excerpt_take_back(call, item.key, wish, item.value, (int64_t)load_u64(deadline));
     else
-        error = kv_dump_restore(&inner, item.key, item.value, (int64_t)load_u64(deadline));
+        error = kv_dump_restore(call, item.key, item.value, (int64_t)load_u64(deadline));
     if (wish.size > 0 && space->receiving)
         excerpts_add(&space->excerpts, item.db, item.key, wish);
-    if (error != NULL)
-        space->error = error;
+    return error;
+}
+
+static void unpack(struct kv_call *call, struct tx_parcelled item)
+{
+    struct workspace *space = call->kv->tx.workspace;
+    struct kv_call inner = *call;
+    inner.db = item.db;
+    inner.bytes_max = call->kv->admitted_max;
+    note_error(space, has_loans(space) ? loans_unpack(&space->loans, &inner, item) : unpack_dump(&inner, item));
 }
 
 static void receive(struct kv_call *call, struct tx_parcelled item)
@@ -293,11 +320,15 @@ static void receive(struct kv_call *call, struct tx_parcelled item)
 
 static void open_parcel(struct kv_call *call, struct buffer *answer)
 {
-    const struct workspace *space = call->kv->tx.workspace;
+    struct workspace *space = call->kv->tx.workspace;
     uint32_t flags = space->step->head.flags;
     struct span rest = space->step->parcel;
     for (struct tx_parcelled item; space->error == NULL && tx_parcel_next(&rest, &item);) {
-        if ((flags & TX_HOST) != 0) {
+        if (has_loans(space) && loan_is_need(item.value)) {
+            loans_note_need(&space->loans, item);
+        } else if (has_loans(space) && loan_word_of(item.value) == LOAN_EVENT) {
+            note_error(space, loans_unpack_event(call->kv, item.value));
+        } else if ((flags & TX_HOST) != 0) {
             receive(call, item);
         } else if ((flags & TX_RETURN) != 0) {
             unpack(call, item);
@@ -313,13 +344,19 @@ static void open_parcel(struct kv_call *call, struct buffer *answer)
 
 static void pack_guests(struct kv *kv, struct buffer *answer)
 {
-    const struct workspace *space = kv->tx.workspace;
+    struct workspace *space = kv->tx.workspace;
     struct items_cursor cursor = items_from(&space->touched, 0);
     for (struct item touched; items_count(&space->guests) > 0 && items_next(&cursor, &touched);) {
         struct spot spot = spot_of(kv, touched);
-        if (tx_is_guest(kv, spot.key) && has_changed(&spot, touched))
+        if (!tx_is_guest(kv, spot.key) || !has_changed(&spot, touched))
+            continue;
+        if (has_loans(space))
+            note_error(space, loans_pack_guest(&space->loans, kv, &spot, answer));
+        else
             pack(kv, answer, &spot);
     }
+    if (has_loans(space))
+        note_error(space, loans_pack_events(&space->loans, kv, answer));
 }
 
 /* ---- running ---- */
@@ -380,6 +417,8 @@ static struct buffer run_for_notices(struct kv_call *call, struct buffer *parcel
     else if (kv->telling.missed || kv->notices.size > kv->admitted_max / 8)
         kv->tx.workspace->error = KV_ERROR_MEMORY;
     kv->telling.wanted = 0;
+    if (has_loans(kv->tx.workspace) && kv->tx.workspace->error == NULL)
+        note_error(kv->tx.workspace, loans_lend(&kv->tx.workspace->loans, kv, parcel));
     pack_guests(kv, parcel);
     notices = kv->notices;
     kv->notices = outer;
@@ -470,6 +509,7 @@ static void clear(struct kv *kv)
     items_clear(&space->guests);
     items_clear(&space->excerpts.borrowed);
     buffer_free(&space->wanted);
+    loans_free(&space->loans);
     kv->tx.workspace = NULL;
 }
 
@@ -523,6 +563,7 @@ bool workspace_run(struct kv_call *call, const struct tx_step *step, struct tx_p
     space.keys_only = needs_keys_only(kv, step);
     space.meter.bytes_before = kv->bytes;
     space.excerpts = (struct excerpts){.borrowed.pool = &kv->pool, .wanted = &space.wanted};
+    space.loans = loans_begin(kv, step);
     struct kv_telling telling = kv->telling;
     struct buffer parcel = {.heap = kv->heap};
     uint64_t bytes_before = kv_bytes(kv), data_bytes = kv->bytes;
@@ -533,8 +574,10 @@ bool workspace_run(struct kv_call *call, const struct tx_step *step, struct tx_p
     bool kept = !tx_is_hindered(kv) && !kv_call_failed(call, error_of(&space)) && !names_wanted_keys(call) &&
                 kv_answer_fits(call) && has_room_to_keep(call, bytes_before) && may_hold_more(call, part, data_bytes);
     kv->tx.refused_by_own_limit |= space.error == TOO_MUCH_TRAVELS && kv->memory.share == 0;
-    if (kept)
+    if (kept) {
         keep(kv, part, buffer_span(&notices), &telling);
+        loans_keep(&space.loans, kv, part);
+    }
     clear(kv);
     kv->change_counted &= kept;
     kv->telling = telling;
