@@ -66,6 +66,11 @@ static bool may_have_patterns(uint16_t op)
     return op == OP_SORT || op == OP_SORT_RO || command_wraps(op);
 }
 
+static bool may_run_script(const struct command_spec *spec)
+{
+    return spec->group == GROUP_SCRIPTING || command_wraps(spec->op);
+}
+
 static enum front_outcome submit(struct front_call *call)
 {
     struct front *front = call->front;
@@ -79,7 +84,8 @@ static enum front_outcome submit(struct front_call *call)
         return tx_spans(call)                ? tx_span_call(call)
                : tx_is_spanning_script(call) ? tx_script(call)
                                              : reject(call, error);
-    if (may_have_patterns(call->spec->op) && tx_spans(call))
+    if ((may_have_patterns(call->spec->op) && tx_spans(call)) ||
+        (may_run_script(call->spec) && tx_script_has_strayed(call)))
         return tx_span_call(call);
     if (call->spec->op == OP_ONCE_ACK && tx_ack_may_span(call, group))
         return tx_ack(call, group);

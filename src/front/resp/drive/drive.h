@@ -10,6 +10,7 @@
  *
  *     drive_script.c   a script's calls, as stages
  *     drive_attempt.c  whether a job is driven; repeating it; the stage that locks
+ *     drive_memory.c   which scripts are driven although their declared keys are in one shard
  *     drive_scan.c     SCAN, so that it names each key once */
 #ifndef LOCKSTEP_FRONT_RESP_DRIVE_DRIVE_H
 #define LOCKSTEP_FRONT_RESP_DRIVE_DRIVE_H
@@ -18,6 +19,7 @@
 #include "service/kv/tx/tx_driven.h"
 
 struct coordinator;
+struct front;
 
 /* What the earlier attempts at a job have found out. */
 struct drive_lessons {
@@ -39,6 +41,11 @@ struct drive {
     size_t script_bytes;          /* as counted for the front */
     int64_t time_ns;              /* of all its scripts; 0: none has begun */
     int64_t renewed_ns;           /* when the leases of all its parts last were */
+    int64_t began_ns;             /* when the paused script did */
+    uint64_t steps;               /* of work, that the shards have reported for its present call */
+    uint32_t first_group;         /* of its first key, plus one; 0: it has named none */
+    bool strays;                  /* it has needed another group too */
+    bool is_killed;               /* by SCRIPT KILL; it ends after its present call */
     struct buffer scanned;        /* the answers to the first round of a SCAN, during the second */
 };
 
@@ -70,7 +77,17 @@ const char *drive_begin_script(struct coordinator *coordinator, struct command s
 /* After those moves, and after those of each call. Then the job has new moves or is to be repeated, unless the script
  * has ended: then it is no longer paused, and its answer has been added to those of the stages. */
 const char *drive_go_on(struct coordinator *coordinator, struct command script);
+/* `rest` is what follows the parcel in the answer to a step. */
+void drive_count_work(struct coordinator *coordinator, struct span rest);
+/* Ends the front's scripts that have run for longer than request-timeout. False: there are none. */
+bool drive_kill_long_scripts(struct front *front);
 void drive_free(struct coordinator *coordinator);
+
+/* ---- drive_memory.c ---- */
+
+/* That script has ended. */
+void drive_remember(struct front *front, struct command script, bool strays);
+bool drive_remembers(const struct front *front, struct command script);
 
 /* ---- drive_scan.c ---- */
 

@@ -23,6 +23,8 @@ static bool has_level(struct front *front)
 
 static bool would_travel(const struct front *front, struct command command)
 {
+    if (drive_is_script(command) && drive_remembers(front, command))
+        return true;
     return cut_join_of(&command) == JOIN_NOT &&
            !route_group_of_command(node_directory(front->node), command.whole, &(uint32_t){0});
 }

@@ -1,6 +1,7 @@
 /* Scripts over two shards, at three whole nodes. The keys "a" and "d" are in one shard, "b" and "c" in the other. */
 #include "front/resp/listen/listen_nodes_test.h"
 #include "front/resp/tx/coordinator.h"
+#include "front/resp/tx/tx_state.h"
 #include "node/node_transfers.h"
 
 enum { MIDDLE = 8192, TEXT_SIZE = 400 };
@@ -85,6 +86,49 @@ static void an_error_keeps_the_writes_and_a_spent_budget_undoes_them(void **stat
     ask(writer, "CONFIG SET script-max-steps 100000", "+OK");
     ask(writer, EVAL("call('incr', 'a') call('incr', 'b') while true do end") "0;MGET a b",
         "-ERR the script went over its budget * \\*2 $1 2 $1 2");
+}
+
+static void the_work_of_its_commands_counts_against_the_budget(void **state)
+{
+    (void)state;
+    ask(writer, "EVAL \"for i = 1, 3000 do redis.call('rpush', KEYS[1], i) end\" 1 b", "$-1");
+    ask(writer, "CONFIG SET script-max-steps 100000", "+OK");
+    ask(writer, EVAL("call('incr', 'a') for i = 1, 40 do call('llen', 'b') end") "2 a b", "$-1");
+    ask(writer, EVAL("for i = 1, 40 do call('lpos', 'b', 'x') end") "1 b", "-ERR the script went over its budget *");
+    ask(writer, EVAL("call('incr', 'a') for i = 1, 40 do call('lpos', 'b', 'x') end") "2 a b;GET a",
+        "-ERR the script went over its budget * $1 1");
+}
+
+/* Has the script been sent to one shard first? */
+static bool is_tried_in_shard(const char *script)
+{
+    send_to(writer, script);
+    turn_at(1);
+    bool is_tried = writer->coordinator == NULL;
+    await_reply(writer);
+    hears(writer, ":*");
+    return is_tried;
+}
+
+static void a_node_remembers_the_scripts_that_stray(void **state)
+{
+    (void)state;
+#define ALSO EVAL("call('incr', KEYS[1]) return call('incr', ARGV[1])")
+    assert_true(is_tried_in_shard(ALSO "1 a b"));
+    assert_false(is_tried_in_shard(ALSO "1 a b"));
+    assert_true(is_tried_in_shard(ALSO "1 b c"));
+    assert_false(is_tried_in_shard(ALSO "1 a d"));
+    assert_true(is_tried_in_shard(ALSO "1 a d"));
+}
+
+static void evalsha_finds_a_script_that_its_multi_has_sent(void **state)
+{
+    (void)state;
+#define SHA_OF_ONE "e0e1f9fabfc9d4800c877a703b823ac0578ff8db"
+    ask(writer, "MULTI;EVAL \"return 1\" 1 a;EVALSHA " SHA_OF_ONE " 1 b", "+OK +QUEUED +QUEUED");
+    ask(writer, "EXEC;SCRIPT FLUSH", "\\*2 :1 :1 +OK");
+    ask(writer, "MULTI;SCRIPT LOAD \"return 1\";EVALSHA " SHA_OF_ONE " 2 a b", "+OK +QUEUED +QUEUED");
+    ask(writer, "EXEC", "\\*2 $40 " SHA_OF_ONE " :1");
 }
 
 static void commands_over_a_database_see_all_shards_and_the_scripts_own_writes(void **state)
@@ -243,6 +287,35 @@ static void scripts_wait_while_those_that_are_paused_fill_their_memory(void **st
     fronts[1]->reserve.limit = limit;
 }
 
+static void script_kill_ends_only_a_long_script(void **state)
+{
+    (void)state;
+    struct connection *admin = connect_to(1);
+    send_to(writer, EVAL("call('incr', 'a') while true do call('get', 'b') end") "2 a b");
+    await_pause(writer, 10);
+    send_to(admin, "SCRIPT KILL");
+    await_reply(admin);
+    hears(admin, "-NOTBUSY *");
+    await_pause(writer, (int)(node_request_timeout_ns(node_at(1)) / NS_PER_MS));
+    send_to(admin, "SCRIPT KILL");
+    await_reply(writer);
+    hears(admin, "+OK");
+    hears(writer, "-ERR Script killed *");
+    ask(writer, BOTH "0", "\\*2 :1 :1");
+}
+
+static void a_script_ends_although_its_client_has_gone(void **state)
+{
+    (void)state;
+    struct connection *client = connect_to(2);
+    send_to(client, EVAL("call('incr', 'a') " BUSY(20)) "2 a b");
+    await_pause(client, 10);
+    front_disconnected(fronts[2], client);
+    pass(1000);
+    ask(writer, "MGET a b", "\\*2 $1 1 $2 20");
+    assert_int_equal(tx_of(fronts[2])->paused_script_bytes, 0);
+}
+
 static void a_node_that_stops_leaves_nothing_of_its_script(void **state)
 {
     (void)state;
@@ -263,6 +336,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         SHARDED(calls_go_to_their_keys_from_anywhere_in_lua),
         SHARDED(an_error_keeps_the_writes_and_a_spent_budget_undoes_them),
+        SHARDED(the_work_of_its_commands_counts_against_the_budget),
+        SHARDED(a_node_remembers_the_scripts_that_stray),
+        SHARDED(evalsha_finds_a_script_that_its_multi_has_sent),
         SHARDED(commands_over_a_database_see_all_shards_and_the_scripts_own_writes),
         SHARDED(a_multi_runs_once_and_in_its_order),
         SHARDED(undoing_the_first_attempt_does_not_fail_a_watch),
@@ -273,6 +349,8 @@ int main(void)
         SHARDED(a_script_has_one_time),
         SHARDED(a_long_script_outlasts_its_timeout_and_a_transfer),
         SHARDED(scripts_wait_while_those_that_are_paused_fill_their_memory),
+        SHARDED(script_kill_ends_only_a_long_script),
+        SHARDED(a_script_ends_although_its_client_has_gone),
         SHARDED(a_node_that_stops_leaves_nothing_of_its_script),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

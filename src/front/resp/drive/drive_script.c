@@ -93,6 +93,9 @@ static bool start(struct coordinator *coordinator, struct command script, struct
                                        .joins = coordinator->job == JOB_EXEC,
                                        .tally = &front->door.tally,
                                        .log = node_service_log(front->node)};
+    coordinator->drive.began_ns = front->now_ns;
+    coordinator->drive.steps = coordinator->drive.first_group = 0;
+    coordinator->drive.strays = false;
     coordinator->drive.script = driven_script_start(&start, end);
     return coordinator->drive.script != NULL;
 }
@@ -124,8 +127,21 @@ static const char *plan_for_all_groups(struct coordinator *coordinator, struct c
                                                   : no_memory;
 }
 
+static void note_groups(struct coordinator *coordinator, struct command command)
+{
+    struct drive *drive = &coordinator->drive;
+    struct command_keys keys = command_keys_of(command_of_service(command.op), &command);
+    drive->strays |= tx_is_for_all_groups(command.op);
+    for (struct span key; !drive->strays && command_keys_next(&keys, &key);) {
+        uint32_t group = front_group_of_key(coordinator->front, key) + 1;
+        drive->first_group = drive->first_group != 0 ? drive->first_group : group;
+        drive->strays = group != drive->first_group;
+    }
+}
+
 static const char *plan_call(struct coordinator *coordinator, struct command command)
 {
+    note_groups(coordinator, command);
     plan_clear(coordinator);
     drive_renew(coordinator);
     if (tx_is_for_all_groups(command.op))
@@ -134,7 +150,28 @@ static const char *plan_call(struct coordinator *coordinator, struct command com
     return plan_stage(coordinator, command.whole, (struct span){0}, false);
 }
 
+void drive_count_work(struct coordinator *coordinator, struct span rest)
+{
+    uint64_t steps;
+    if (tx_text_begins(rest, ":") && front_number(resp_content(rest), &steps))
+        coordinator->drive.steps += steps;
+}
+
 /* ---- going on ---- */
+
+bool drive_kill_long_scripts(struct front *front)
+{
+    bool found = false;
+    for (uint32_t place = 0; place < front->place_count; place++) {
+        const struct connection *connection = front->places[place].connection;
+        struct drive *drive = connection != NULL && connection->coordinator != NULL ? &connection->coordinator->drive
+                                                                                    : NULL;
+        if (drive != NULL && drive->script != NULL &&
+            front->now_ns - drive->began_ns > node_request_timeout_ns(front->node))
+            drive->is_killed = found = true;
+    }
+    return found;
+}
 
 static const char *add_answer(struct coordinator *coordinator, struct span answer)
 {
@@ -164,7 +201,7 @@ static void claim_log_entries(struct connection *connection)
     audit_claim(connection->front, connection, NULL);
 }
 
-static const char *follow(struct coordinator *coordinator, enum driven_end end)
+static const char *follow(struct coordinator *coordinator, struct command script, enum driven_end end)
 {
     struct span output = driven_script_output(coordinator->drive.script);
     claim_log_entries(coordinator->connection);
@@ -173,6 +210,7 @@ static const char *follow(struct coordinator *coordinator, enum driven_end end)
         count_bytes(coordinator);
         return is_crowded(coordinator) ? make_way(coordinator) : plan_call(coordinator, called(coordinator));
     case DRIVEN_ANSWERS:
+        drive_remember(coordinator->front, script, coordinator->drive.strays);
         return add_answer(coordinator, output);
     case DRIVEN_FAILS:
         return text_of_error(coordinator->front, output);
@@ -188,11 +226,16 @@ static const char *hear(struct coordinator *coordinator, struct command script, 
     enum driven_end end;
     if (answer.size == 0 || resp_value_size(answer) != answer.size)
         return no_memory;
-    if (coordinator->drive.script != NULL)
-        return follow(coordinator, driven_script_resume(coordinator->drive.script, answer));
+    if (coordinator->drive.is_killed)
+        return "ERR Script killed by user with SCRIPT KILL; it has changed nothing";
+    if (coordinator->drive.script != NULL) {
+        end = driven_script_resume(coordinator->drive.script, answer, coordinator->drive.steps);
+        coordinator->drive.steps = 0;
+        return follow(coordinator, script, end);
+    }
     if (answer.data[0] != '$')
         return add_answer(coordinator, answer);
-    return start(coordinator, script, resp_content(answer), &end) ? follow(coordinator, end) : no_memory;
+    return start(coordinator, script, resp_content(answer), &end) ? follow(coordinator, script, end) : no_memory;
 }
 
 const char *drive_go_on(struct coordinator *coordinator, struct command script)

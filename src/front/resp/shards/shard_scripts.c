@@ -12,6 +12,7 @@
 #include "front/resp/shards/all_shards.h"
 #include "front/resp/shards/shards_state.h"
 #include "node/capabilities.h"
+#include "service/kv/script/script_driven.h"
 
 static bool has_here(struct front *front, uint32_t group, uint16_t op, const struct span *words, uint32_t count,
                      const char *yes)
@@ -74,18 +75,44 @@ static enum front_outcome go_on(struct front_call *call)
     return call->connection->errand->at_last(call);
 }
 
-static enum front_outcome shown(struct front_call *call)
+/* In one MULTI, ioredis sends a script with EVAL the first time, and with EVALSHA from then on. */
+static bool find_queued_source(const struct front_call *call, struct span *source)
 {
-    struct errand *errand = call->connection->errand;
+    if (!front_multi_open(call->connection))
+        return false;
+    struct span queued = buffer_span(&call->connection->transaction->queued);
+    for (struct command command; command_next(&queued, &command);) {
+        while (command_unwrap(&command, &command))
+            ;
+        if (command.op == OP_SCRIPT_LOAD)
+            (void)argument_next(&command.arguments, source);
+        if ((command.op == OP_EVAL || command.op == OP_EVAL_RO || command.op == OP_SCRIPT_LOAD) &&
+            argument_next(&command.arguments, source) && script_has_sha(*source, sha_of(call)))
+            return true;
+    }
+    return false;
+}
+
+static bool find_shown_source(const struct errand *errand, struct span *source)
+{
     for (uint32_t i = 0; i < errand->count; i++) {
         if (errand->parts[i].answer.data[0] != '$')
             continue;
-        struct span words[] = {span_string("load"), resp_content(buffer_span(&errand->parts[i].answer))};
-        buffer_clear(&errand->command);
-        (void)access_compose(&errand->command, OP_SCRIPT_LOAD, words, 2);
-        return all_shards_ask(call, false, go_on);
+        *source = resp_content(buffer_span(&errand->parts[i].answer));
+        return true;
     }
-    return go_on(call);
+    return false;
+}
+
+static enum front_outcome shown(struct front_call *call)
+{
+    struct errand *errand = call->connection->errand;
+    struct span words[2] = {span_string("load")};
+    if (!find_shown_source(errand, &words[1]) && !find_queued_source(call, &words[1]))
+        return go_on(call);
+    buffer_clear(&errand->command);
+    (void)access_compose(&errand->command, OP_SCRIPT_LOAD, words, 2);
+    return all_shards_ask(call, false, go_on);
 }
 
 static enum front_outcome search(struct front_call *call, front_control *then)

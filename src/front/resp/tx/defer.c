@@ -238,8 +238,10 @@ bool defer_hears(struct connection *connection, uint32_t sequence, const struct 
                "nothing was executed, send it again");
         return true;
     }
-    if (tx_script_strays(answer->bytes))
+    if (tx_script_strays(answer->bytes)) {
         note_straying(slot, span_from(answer->bytes, strlen(TX_SCRIPT_STRAYS)));
+        connection->patience = (struct patience){0}; /* the time that the script takes is not lost to those behind it */
+    }
     connection->scatters = false;
     connection->gathers = false; /* what has gathered behind it goes shard by shard */
     connection->stretch = 0;

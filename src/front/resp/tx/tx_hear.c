@@ -39,6 +39,7 @@ const char *coordinator_take_step(struct coordinator *coordinator, const struct 
     buffer_clear(&party->commands);
     buffer_clear(&party->parcel);
     (void)buffer_append(&party->answers, answers.data, answers.size - values.size);
+    drive_count_work(coordinator, span_from(values, resp_value_size(values)));
     if ((move->flags & TX_DECIDE) == 0)
         return coordinator->loans != NULL ? loans_take(coordinator, resp_content(values))
                                           : pass_on(coordinator, move, resp_content(values));

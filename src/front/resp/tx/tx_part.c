@@ -1,4 +1,5 @@
 /* Where the front calls the part `tx` (core/part.h). */
+#include "front/resp/drive/drive.h"
 #include "front/resp/shards/all_shards.h"
 #include "front/resp/tx/tx.h"
 #include "front/resp/tx/tx_state.h"
@@ -38,6 +39,16 @@ static enum front_outcome take(struct front_call *call)
     return shard_script_may_be_missing(call) ? shard_script_spread(call, call->front->dispatch) : tx_command(call);
 }
 
+static enum front_outcome route(struct front_call *call)
+{
+    uint16_t op = call->spec->op;
+    if ((op != OP_SCRIPT_KILL && op != OP_FUNCTION_KILL) || front_multi_collects(call) ||
+        !drive_kill_long_scripts(call->front))
+        return FRONT_PASSED;
+    connection_answer_new(call->connection, span_string("+OK\r\n"));
+    return FRONT_DONE;
+}
+
 const struct front_part tx_front_part = {
     .name = "tx",
     .front_size = sizeof(struct tx_front),
@@ -50,4 +61,5 @@ const struct front_part tx_front_part = {
     .on_connection[CONNECTION_HAS_MEMORY] = resume_deferred,
     .on_connection[CONNECTION_FREED] = tx_abandon,
     .take = take,
+    .route = route,
 };

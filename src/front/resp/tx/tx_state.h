@@ -19,9 +19,16 @@ struct batches {
     uint32_t queued_left;            /* so many more batches queue with those of other nodes */
 };
 
+/* Scripts that have used keys of several shards (drive/drive_memory.c). */
+enum { STRAYING_SCRIPTS_MAX = 256 };
+struct straying_scripts {
+    uint32_t count, marks[STRAYING_SCRIPTS_MAX];
+};
+
 struct tx_front {
     struct coordinators coordinators;
     struct batches batches;
+    struct straying_scripts straying;
     size_t paused_script_bytes; /* drive/drive_script.c */
     struct outside *outside;    /* tx/outside.c; NULL: there are no participants */
 };

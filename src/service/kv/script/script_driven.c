@@ -15,6 +15,7 @@ struct driven_script {
     struct service_tally tally;
     struct buffer reply, called, paused;
     uint8_t sha[SCRIPT_SHA_SIZE];
+    uint64_t call_steps; /* that the last command has taken in the shards */
     bool calls;
 };
 
@@ -44,6 +45,13 @@ void script_describe(lua_State *lua)
 
 /* ---- at the front ---- */
 
+bool script_has_sha(struct span source, struct span sha)
+{
+    uint8_t own[SCRIPT_SHA_SIZE], lower[SCRIPT_NAME_SIZE_MAX];
+    script_sha(source, own);
+    return span_equal(span_of(own, sizeof own), script_lower(sha, lower));
+}
+
 bool driven_script_question(const struct command *command, struct buffer *out)
 {
     struct span rest = command->arguments, name = {0};
@@ -62,6 +70,7 @@ void script_relay(struct script *script, const struct command *command)
     if (!buffer_append(&driven->called, command->whole.data, command->whole.size))
         script_stop(SCRIPT_OUT_OF_MEMORY);
     script_pause();
+    script_spend(driven->call_steps);
 }
 
 static void set_up_state(struct driven_script *driven, const struct driven_start *start)
@@ -148,8 +157,9 @@ struct driven_script *driven_script_start(const struct driven_start *start, enum
     return driven;
 }
 
-enum driven_end driven_script_resume(struct driven_script *driven, struct span answer)
+enum driven_end driven_script_resume(struct driven_script *driven, struct span answer, uint64_t steps)
 {
+    driven->call_steps = steps;
     bool has_answer = answer.size > 0 && reply_append(&driven->reply, answer);
     return conclude(driven,
                     has_answer ? script_machine_resume(&driven->script.job, &driven->paused) : SCRIPT_OUT_OF_MEMORY);

@@ -19,6 +19,9 @@ enum driven_end {
     DRIVEN_DISPLACED, /* it cannot go on, and is to be run again from its start */
 };
 
+/* Does EVALSHA know that source by that name? */
+bool script_has_sha(struct span source, struct span sha);
+
 /* Appends what a driven step executes to describe the script of that command. False: there is no memory. */
 bool driven_script_question(const struct command *command, struct buffer *out);
 
@@ -33,8 +36,8 @@ struct driven_start {
 };
 /* Runs it up to its first call. NULL: there is no memory, or that is no description. */
 struct driven_script *driven_script_start(const struct driven_start *start, enum driven_end *end);
-/* After DRIVEN_CALLS. */
-enum driven_end driven_script_resume(struct driven_script *driven, struct span answer);
+/* After DRIVEN_CALLS. The steps that the command has taken in the shards count against the script's budget. */
+enum driven_end driven_script_resume(struct driven_script *driven, struct span answer, uint64_t steps);
 /* It is valid until the script is resumed or freed. */
 struct span driven_script_output(const struct driven_script *driven);
 /* Of the heap. */

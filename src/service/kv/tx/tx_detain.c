@@ -176,7 +176,10 @@ void detain_or_execute(struct kv_call *call, const struct command *await)
     }
     detained.since_ms = kv->now_ms - load_u32(times.data) + (times.size > 8 ? load_u32(times.data + 8) : 0);
     detained.until_ms = kv->now_ms + load_u32(times.data + 4);
-    if (!attempt(call, &detained.command) || gives_up(call, &detained, detained.until_ms == kv->now_ms))
+    bool overdue = detained.until_ms == kv->now_ms, waits = attempt(call, &detained.command);
+    if (!waits && overdue)
+        driven_refuse_late_script(call);
+    if (!waits || gives_up(call, &detained, overdue))
         return;
     detained.hindrance = kv->tx.hindrance;
     /* No transaction's end would release one that waits for memory or time, so its front asks again. */

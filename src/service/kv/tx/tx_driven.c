@@ -43,6 +43,15 @@ bool driven_defers(struct kv_call *call, const struct command *command)
     return true;
 }
 
+void driven_refuse_late_script(struct kv_call *call)
+{
+    struct span answer = kv_answer_since(call, call->reply_begin);
+    if (answer.data == NULL || !tx_script_strays(answer))
+        return;
+    kv_answer_cut(call, call->reply_begin);
+    kv_call_error(call, STRAYED);
+}
+
 /* ---- time ---- */
 
 bool driven_has_own_rules(const struct tx_step *step)
@@ -122,6 +131,17 @@ static void drop_expired_keys(struct kv *kv, const struct tx_step *step)
 unsigned driven_manner(const struct kv *kv)
 {
     return kv->tx.workspace != NULL ? workspace_step(kv)->manner : 0;
+}
+
+void driven_begin_answer(struct kv_call *call, const struct tx_step *step)
+{
+    kv_call_array(call, step->count + ((step->manner & TX_DRIVEN_CALL) != 0 ? 2 : 1));
+}
+
+void driven_answer_work(struct kv_call *call, const struct tx_step *step, uint64_t steps)
+{
+    if ((step->manner & TX_DRIVEN_CALL) != 0)
+        kv_call_count(call, (int64_t)steps);
 }
 
 static bool lock_only(struct kv_call *call, const struct tx_step *step, struct tx_part *part)

@@ -4,11 +4,13 @@
  * TX_SCRIPT_STRAYS. If an EXEC has watched keys, their versions follow (u64 each), since undoing may have changed them.
  *
  * The steps of the transaction that the front then begins are *driven*. Their heads are followed by a u8 manner and an
- * i64 time in ms, which is 0 as long as the front knows none. A driven step differs from others in three ways:
+ * i64 time in ms, which is 0 as long as the front knows none. A driven step differs from others in four ways:
  *
  * - A script command is not run, but is answered with the script's description.
  * - Its commands see the transaction's time, and so a key that was there when it was locked does not expire for them.
  *   The shard keeps such keys, and their other readers wait.
+ * - If a script has called its commands, its answer may have one more element after the parcel: the steps of work that they
+ *   have taken beyond the usual, for the script's budget.
  * - It takes keys out of the order of groups, so it never waits for them, and fails with DEADLOCK at once. The front
  *   then repeats the transaction, and first takes the keys that it now knows, in order and waiting.
  *
@@ -67,6 +69,12 @@ void driven_end_part(struct kv *kv, const struct tx_part *part);
 /* Runs a driven step, with `run` for its commands. */
 bool driven_run(struct kv_call *call, const struct tx_step *step, struct tx_part *part,
                 bool (*run)(struct kv_call *call, const struct tx_step *step, struct tx_part *part));
+/* The first begins the answer to any step, and the second follows its parcel. */
+void driven_begin_answer(struct kv_call *call, const struct tx_step *step);
+void driven_answer_work(struct kv_call *call, const struct tx_step *step, uint64_t steps);
+/* After an attempt under TX_AWAIT that came with no time left. A gateway of an older build does not know
+ * TX_SCRIPT_STRAYS and would ask for ever, so that answer becomes an error. */
+void driven_refuse_late_script(struct kv_call *call);
 /* Has the key expired, although the part that holds it may still see it? */
 bool driven_outlives(const struct kv *kv, const struct tx_part *part, uint32_t db, struct span key);
 /* Does this decide whether the step waits? Must it then give up, for the present hindrance? */

@@ -15,6 +15,7 @@
 #include "service/kv/kv_exec.h"
 #include "service/kv/shard/kv_shard.h"
 #include "service/kv/transfer/transfer.h"
+#include "service/kv/tx/tx_driven.h"
 #include "service/kv/tx/tx_internal.h"
 
 enum { PLACES_AT = TX_ID_SIZE + 2, NOTE_SIZE = PLACES_AT + KV_DATABASES };
@@ -169,7 +170,8 @@ static void execute_and_note(struct kv_call *call, struct span argument, struct 
     }
 }
 
-/* Returns a bit for each committed database that the commands have flushed. */
+/* Answers the commands, and adds an empty parcel. Returns a bit for each committed database that the commands have
+ * flushed. */
 static uint16_t preview(struct kv_call *call, const struct tx_step *step, struct tx_exclusive *note)
 {
     struct kv *kv = call->kv;
@@ -184,10 +186,13 @@ static uint16_t preview(struct kv_call *call, const struct tx_step *step, struct
     swap_noted(kv);
     execute_postponed(kv);
     struct span rest = step->commands, bytes;
+    uint64_t work_before = kv->pool.usage.work;
     for (const uint8_t *at = rest.data; argument_next(&rest, &bytes); at = rest.data) {
         call->random = hash_mix(call->random, bytes.size);
         execute_and_note(call, span_of(at, ARGUMENT_HEADER_SIZE + bytes.size), note, &emptied);
     }
+    kv_call_bulk(call, (struct span){0});
+    driven_answer_work(call, step, kv->pool.usage.work - work_before);
     uint8_t wanted = kv->telling.wanted;
     kv->telling.wanted = 0;
     kv_undo_end(kv, false);
@@ -237,9 +242,8 @@ bool exclusive_run(struct kv_call *call, const struct tx_step *step, struct tx_p
     uint64_t bytes = drafts_preview_bytes(kv, part->id);
     if (bytes > 0 && !kv_call_room(call, bytes))
         return false;
-    kv_call_array(call, step->count + 1);
+    driven_begin_answer(call, step);
     uint16_t emptied = preview(call, step, &note);
-    kv_call_bulk(call, (struct span){0});
     if (kv_call_failed(call, kv->meter.end != METER_GOES_ON ? kv->meter.error : NULL) || !kv_answer_fits(call))
         return false;
     note.flushed |= emptied;

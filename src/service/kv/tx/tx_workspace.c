@@ -9,6 +9,7 @@
 #include "service/kv/kv_answer.h"
 #include "service/kv/kv_exec.h"
 #include "service/kv/kv_meter.h"
+#include "service/kv/tx/tx_driven.h"
 #include "service/kv/tx/tx_excerpt.h"
 #include "service/kv/tx/tx_loan.h"
 
@@ -31,6 +32,7 @@ struct workspace {
     struct excerpts excerpts;            /* among the guests */
     struct loans loans;
     struct meter_step meter;
+    uint64_t steps; /* of work, that its commands have taken */
     const char *error;
     bool receiving; /* guests */
     bool deleting;  /* the key that is being looked for is about to be deleted */
@@ -410,8 +412,10 @@ static struct buffer run_for_notices(struct kv_call *call, struct buffer *parcel
     kv->notices = (struct buffer){.heap = kv->heap};
     kv->telling = (struct kv_telling){.wanted = WANTS_MESSAGES};
     open_parcel(call, parcel);
+    uint64_t work_before = kv->pool.usage.work;
     if (kv->tx.workspace->error == NULL)
         kv_exec_commands(call, step->commands);
+    kv->tx.workspace->steps = kv->pool.usage.work - work_before;
     if (kv->meter.end != METER_GOES_ON)
         kv->tx.workspace->error = kv->meter.error;
     else if (kv->telling.missed || kv->notices.size > kv->admitted_max / 8)
@@ -517,6 +521,7 @@ static void clear(struct kv *kv)
 static void answer(struct kv_call *call, struct span parcel)
 {
     kv_call_bulk(call, parcel);
+    driven_answer_work(call, call->kv->tx.workspace->step, call->kv->tx.workspace->steps);
     if (kv_answer_position(call) > call->reply_max)
         call->kv->tx.workspace->error = "ERR the answer would be over the limit of 1 GiB; nothing was executed";
 }
@@ -568,7 +573,7 @@ bool workspace_run(struct kv_call *call, const struct tx_step *step, struct tx_p
     struct buffer parcel = {.heap = kv->heap};
     uint64_t bytes_before = kv_bytes(kv), data_bytes = kv->bytes;
     kv->tx.workspace = &space;
-    kv_call_array(call, step->count + 1);
+    driven_begin_answer(call, step);
     struct buffer notices = run_for_notices(call, &parcel);
     answer(call, buffer_span(&parcel));
     bool kept = !tx_is_hindered(kv) && !kv_call_failed(call, error_of(&space)) && !names_wanted_keys(call) &&
