@@ -94,6 +94,23 @@ static void wait_does_not_keep_a_client_that_has_left(void **state)
     ask(writer, "EXISTS copied", ":0");
 }
 
+static void wait_reaches_the_replicas_that_info_announces(void **state)
+{
+    (void)state;
+    split_first();
+    pass(3000);
+    ask(writer, "INFO replication;WAIT 2 0", "* connected_slaves:2 * :2");
+    plan(SHARD, 2);
+    pass(3000);
+    for (uint32_t id = 1; id <= NODES; id++) {
+        struct connection *client = connect_to(id);
+        ask(client, "WAIT 1 0;SET k v;WAIT 1 0;INFO replication", ":1 +OK :1 * connected_slaves:1 *");
+        send_to(client, "INFO replication");
+        pass(0);
+        assert_false(front_glob(span_string("*slave1:*"), connection_output(client)));
+    }
+}
+
 static void wait_with_a_timeout_outlasts_the_input(void **state)
 {
     (void)state;
@@ -184,6 +201,7 @@ int main(void)
         TEST(the_first_lease_of_a_group_ends_with_its_node),
         TEST(a_message_goes_to_no_client_from_before_a_crash_of_all_nodes),
         TEST(wait_does_not_keep_a_client_that_has_left),
+        TEST(wait_reaches_the_replicas_that_info_announces),
         TEST(wait_with_a_timeout_outlasts_the_input),
         TEST(a_client_is_idle_only_from_its_last_reply),
         TEST(a_client_that_waits_for_the_users_is_not_idle),

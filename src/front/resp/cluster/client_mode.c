@@ -5,6 +5,7 @@
 #include "front/resp/cluster/cluster_state.h"
 #include "front/resp/cluster/slot_map.h"
 #include "front/resp/core/front_text.h"
+#include "front/resp/info/front_copies.h"
 
 /* The port follows from the socket's address, so a connection keeps its mode through a handover. */
 void cluster_accept(struct connection *connection)
@@ -135,10 +136,10 @@ bool cluster_print_replication(const struct connection *connection, struct buffe
                     "slave_repl_offset:%llu\r\nslave_read_only:0\r\n",
                     (int)master->host.size, (const char *)master->host.data, master->port, map.serves ? "up" : "down",
                     offset);
-    front_print(out, "connected_slaves:%u\r\n", own_replica_count(&map));
-    uint32_t number = 0;
+    uint32_t count = front_within_copies(connection->front, own_replica_count(&map)), number = 0;
+    front_print(out, "connected_slaves:%u\r\n", count);
     for (const struct map_node *node = map.nodes; node < map.nodes + map.node_count; node++)
-        if (is_own_replica(&map, node) && node->followed)
+        if (number < count && is_own_replica(&map, node) && node->followed)
             front_print(out, "slave%u:ip=%.*s,port=%u,state=online,offset=%llu,lag=%lld\r\n", number++,
                         (int)node->host.size, (const char *)node->host.data, node->port,
                         (unsigned long long)node->stored_index,

@@ -6,6 +6,7 @@
 #include "base/time.h"
 #include "front/resp/cluster/cluster.h"
 #include "front/resp/consistency/consistency.h"
+#include "front/resp/info/front_copies.h"
 #include "front/resp/info/front_clock.h"
 #include "front/resp/config/front_config.h"
 #include "front/resp/groups/front_group.h"
@@ -216,10 +217,10 @@ static void section_stats(struct front *front, struct buffer *out)
 static void section_replication(struct front *front, struct buffer *out)
 {
     struct node_group_status status = group_status(front);
-    front_print(out, "# Replication\r\nrole:master\r\nconnected_slaves:%u\r\n", front_replica_count(front));
-    uint32_t number = 0, place = 0;
+    uint32_t count = front_within_copies(front, front_replica_count(front)), number = 0, place = 0;
+    front_print(out, "# Replication\r\nrole:master\r\nconnected_slaves:%u\r\n", count);
     struct front_member member;
-    while (front_replica_next(front, &place, &member))
+    while (number < count && front_replica_next(front, &place, &member))
         front_print(out, "slave%u:ip=%.*s,port=%.*s,state=online,offset=%llu,lag=%lld\r\n", number++,
                     (int)member.host.size, (const char *)member.host.data, (int)member.port.size,
                     (const char *)member.port.data, (unsigned long long)member.stored_index,

@@ -5,8 +5,10 @@
 #include "base/time.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
+#include "front/resp/info/front_copies.h"
 #include "front/resp/members/membership.h"
 #include "node/capabilities.h"
+#include "node/node_shards.h"
 
 static bool begins_with(struct span text, const char *beginning)
 {
@@ -62,6 +64,30 @@ uint32_t front_replica_count(const struct front *front)
         count += member.connected;
     bool outside = !node_can(front->node)->join_cluster || !route_is_member(&front->access, 0, node_id(front->node));
     return outside && count > 0 ? count - 1 : count; /* then one of those is the master */
+}
+
+static uint32_t connected_members(const struct front *front, const struct roster *roster)
+{
+    uint32_t count = roster_has(roster, node_id(front->node), SEAT_MEMBER);
+    struct node_peer_status peer;
+    for (uint32_t place = 0; node_peer_status(front->node, place, &peer); place++)
+        count += peer.connected && !peer.client && roster_has(roster, peer.node, SEAT_MEMBER);
+    return count;
+}
+
+uint32_t front_within_copies(const struct front *front, uint32_t replicas)
+{
+    const struct directory *directory = node_directory(front->node);
+    struct roster roster;
+    for (uint32_t i = 0; i < directory->count && replicas > 0; i++) {
+        const struct directory_group *group = &directory->groups[i];
+        if (!directory_is_shard(group) || !node_roster(front->node, group->number, &roster))
+            continue;
+        uint32_t copies = connected_members(front, &roster);
+        if (copies > 0 && copies - 1 < replicas) /* a shard without any takes no writes */
+            replicas = copies - 1;
+    }
+    return replicas;
 }
 
 bool front_replica_next(const struct front *front, uint32_t *place, struct front_member *out)

@@ -2,6 +2,7 @@
 #include "base/number.h"
 #include "base/time.h"
 #include "front/resp/cluster/cluster.h"
+#include "front/resp/info/front_copies.h"
 #include "front/resp/info/front_clock.h"
 #include "front/resp/groups/front_group.h"
 #include "front/resp/core/front_internal.h"
@@ -47,11 +48,12 @@ void front_role(struct front_call *call, struct buffer *reply)
     uint32_t count = 0;
     for (uint32_t place = 0; front_replica_next(front, &place, &member);)
         count++;
+    count = front_within_copies(front, count);
     (void)reply_array(reply, 3);
     (void)reply_bulk(reply, span_string("master"));
     (void)reply_integer(reply, (int64_t)status.member.commit_index);
     (void)reply_array(reply, count);
-    for (uint32_t place = 0; front_replica_next(front, &place, &member);) {
+    for (uint32_t place = 0; count > 0 && front_replica_next(front, &place, &member); count--) {
         char digits[NUMBER_INTEGER_SIZE_MAX];
         (void)reply_array(reply, 3);
         (void)reply_bulk(reply, member.host);

@@ -3,11 +3,12 @@
  *
  * Every acknowledged write is stored by a quorum already, so WAIT asks for more than the promise: for a copy on slow or
  * returning members too. The node asks the member that orders; here the question is repeated after pauses until enough
- * have it or the time is up. A connection that has written nothing yet gets the number of members that are connected.
+ * have it or the time is up. A connection that has written nothing yet gets the number of replicas that INFO announces.
  * At a gateway, which is no member, the answer comes from the quorum that had each write before it was answered. */
 #include "base/number.h"
 #include "base/time.h"
 #include "front/resp/core/front_internal.h"
+#include "front/resp/info/front_copies.h"
 #include "node/node_members.h"
 #include "node/node_shards.h"
 
@@ -130,7 +131,8 @@ enum front_outcome front_wait(struct front_call *call)
     if (!arguments_read(call, &target, &timeout_ms, &front->value))
         return answer_now(connection);
     if (connection->last_write_index == 0) {
-        reply_count(&front->value, call->spec->op == OP_WAITAOF, front_replica_count(front));
+        reply_count(&front->value, call->spec->op == OP_WAITAOF,
+                    front_within_copies(front, front_replica_count(front)));
         return answer_now(connection);
     }
     struct wait *wait = heap_alloc_zero(front->heap, sizeof *wait);
