@@ -36,6 +36,7 @@ static bool is_idle(const struct front *front)
 
 const struct front_part cluster_front_part = {
     .name = "cluster",
+    .front_size = sizeof(struct cluster_front),
     .connection_size = sizeof(struct cluster_client),
     .turn[PHASE_LOOKS] = turn,
     .is_idle = is_idle,

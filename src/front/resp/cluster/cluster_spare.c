@@ -4,11 +4,6 @@
 #include "front/resp/cluster/slot_map.h"
 #include "front/resp/core/front_text.h"
 
-static bool is_spare(const struct slot_map *map)
-{
-    return map->spare == map->nodes[0].id && (map->range_count == 0 || map->ranges[0].master != map->spare);
-}
-
 bool cluster_shows_no_keys(const struct connection *connection)
 {
     if (cluster_mode_of(connection) != CLIENT_MODE_CLUSTER || cluster_speaks_for_itself(connection) ||
@@ -16,7 +11,7 @@ bool cluster_shows_no_keys(const struct connection *connection)
         return false;
     struct slot_map map;
     slot_map_of(connection, &map);
-    return is_spare(&map);
+    return slot_map_is_spare(&map);
 }
 
 /* A SCAN that is under way began when this node showed its keys, and goes on to its end. */

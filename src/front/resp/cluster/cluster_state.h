@@ -2,7 +2,20 @@
 #ifndef LOCKSTEP_FRONT_RESP_CLUSTER_CLUSTER_STATE_H
 #define LOCKSTEP_FRONT_RESP_CLUSTER_CLUSTER_STATE_H
 
+#include "base/key_slot.h"
 #include "front/resp/core/front_internal.h"
+
+/* The slots whose keyspace notifications other masters send, and for how long that holds (cluster_events.c). */
+struct cluster_front {
+    int64_t until_ns, leaders_ns;
+    uint64_t group_changes;
+    uint8_t others_slots[SLOT_COUNT / 8]; /* a bit each */
+};
+
+static inline struct cluster_front *cluster_of(const struct front *front)
+{
+    return front_state(front, FRONT_PART_cluster);
+}
 
 struct cluster_client {
     bool at_cluster_port;

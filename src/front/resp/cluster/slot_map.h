@@ -83,6 +83,12 @@ static inline bool slot_map_is_own(const struct slot_map *map, uint32_t slot)
     return owner != NULL && owner->id == map->nodes[0].master;
 }
 
+/* Is this node the spare master, and not the main one as well? */
+static inline bool slot_map_is_spare(const struct slot_map *map)
+{
+    return map->spare == map->nodes[0].id && (map->range_count == 0 || map->ranges[0].master != map->spare);
+}
+
 /* Is the peer connected, and was it heard lately? */
 bool slot_map_reaches(const struct front *front, const struct node_peer_status *peer);
 

@@ -9,6 +9,7 @@ enum { FRONT_IDLE_MAX = 64, FRONT_IDLE_SIZE = 24 };
 struct config_state {
     enum { SCOPE_BY_BIRTH, SCOPE_ALL_GROUPS, SCOPE_DEFAULT_GROUP } scope; /* CONFIG database-scope */
     char save[128];                                                       /* CONFIG save, as it was set */
+    bool sends_all_events;                                                /* CONFIG cluster-keyspace-events */
     uint32_t settings_changed;                  /* by CONFIG SET: bits by the place of the parameter */
     uint32_t tls_changed;                       /* the same, of the settings of TLS */
     uint64_t idle_changed;                      /* the same, of config_idle */

@@ -34,6 +34,7 @@ enum parameter {
     PARAMETER_CLIENTS_MEMORY,
     PARAMETER_LOG_LEVEL,
     PARAMETER_LOG_FORMAT,
+    PARAMETER_EVENTS,
 };
 
 /* A field of 32 or 64 bits, and its range. */
@@ -76,6 +77,7 @@ static const struct own_parameter {
     {"acllog-max-len", PARAMETER_NUMBER, AT(rights.log_count_max, 0, 1 << 16)},
     {"loglevel", .kind = PARAMETER_LOG_LEVEL},
     {"log-format", .kind = PARAMETER_LOG_FORMAT},
+    {"cluster-keyspace-events", .kind = PARAMETER_EVENTS},
 };
 enum { OWN_COUNT = sizeof own_parameters / sizeof own_parameters[0] };
 _Static_assert(OWN_COUNT <= 32, "front.settings_changed has a bit for each");
@@ -133,6 +135,9 @@ static void own_print(struct front *front, uint32_t place, struct buffer *out)
         return;
     case PARAMETER_OUTAGE:
         front_print(out, "%s", front->options.outage_waits ? "wait" : "fail");
+        return;
+    case PARAMETER_EVENTS:
+        front_print(out, "%s", config_of(front)->sends_all_events ? "all" : "own");
         return;
     case PARAMETER_CONSISTENCY:
         consistency_config_print(front, out);
@@ -309,6 +314,12 @@ static bool own_set(struct front *front, uint32_t place, struct span value, bool
         ok = front_same(value, "fail") || front_same(value, "wait");
         if (ok && commit)
             front->options.outage_waits = front_same(value, "wait");
+        return ok;
+    case PARAMETER_EVENTS:
+        snprintf(why, WHY_SIZE_MAX, "argument(s) must be one of the following: own, all");
+        ok = front_same(value, "own") || front_same(value, "all");
+        if (ok && commit)
+            config_of(front)->sends_all_events = front_same(value, "all");
         return ok;
     case PARAMETER_CONSISTENCY:
         return consistency_config_set(front, value, commit, why);

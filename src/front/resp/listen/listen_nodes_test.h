@@ -137,6 +137,22 @@ static inline void split_without_third(void)
     }
 }
 
+/* The keys b and c are in the first shard, and the keys a and d in the second. */
+static inline void split_in_two(void)
+{
+    split_first();
+    pass(3000);
+    write_promptly("SHARD.SPLIT shard-1 INTO 2");
+    for (int waits = 0; node_directory(node_at(3))->shard_count < 2 || node_directory(node_at(3))->transfer_count > 0;
+         waits++) {
+        assert_true(waits < 200);
+        pass(50);
+    }
+    pass(500);
+    assert_int_not_equal(front_group_of_key(fronts[3], span_string("a")),
+                         front_group_of_key(fronts[3], span_string("b")));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 #endif

@@ -1,5 +1,6 @@
 /* Subscribers (listening.h). Their commands go through the log of `default` (service/kv/listen), and the audiences
  * follow as these are delivered: so just those get a message whom its PUBLISH has counted. */
+#include "front/resp/cluster/cluster_events.h"
 #include "front/resp/groups/front_group.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/handover/handover_client.h"
@@ -45,9 +46,11 @@ static struct span message_of(struct front *front, const struct command *notice,
 }
 
 /* Nobody can forge an event of Sentinel by publishing it. */
-static void tell(struct connection *subscriber, struct span message)
+static void tell(struct connection *subscriber, const struct command *notice, struct span message)
 {
-    if (!listener_is_local(subscriber))
+    bool is_left = notice->flags == TOPIC_CHANNEL &&
+                   cluster_leaves_event(subscriber, notice_argument(notice, 0), notice_argument(notice, 1));
+    if (!is_left && !listener_is_local(subscriber))
         listener_push(subscriber, message);
 }
 
@@ -64,7 +67,7 @@ static void tell_patterns(struct front *front, const struct command *notice)
                 message = message_of(front, notice, &pattern);
         }
         if (matches)
-            tell(front->places[entry.place].connection, message);
+            tell(front->places[entry.place].connection, notice, message);
     }
 }
 
@@ -75,7 +78,7 @@ void listen_message(struct front *front, const struct command *notice)
     for (struct audience_entry entry; audience_next(&walk, &entry);) {
         if (message.size == 0)
             message = message_of(front, notice, NULL);
-        tell(front->places[entry.place].connection, message);
+        tell(front->places[entry.place].connection, notice, message);
     }
     if (notice->flags == TOPIC_CHANNEL)
         tell_patterns(front, notice);

@@ -1,0 +1,66 @@
+/* Keyspace notifications in cluster mode (cluster_events.h). */
+#include "front/resp/cluster/cluster_events.h"
+
+#include "base/time.h"
+#include "front/resp/cluster/cluster.h"
+#include "front/resp/cluster/cluster_state.h"
+#include "front/resp/cluster/slot_map.h"
+#include "front/resp/config/config_state.h"
+#include "node/node_members.h"
+#include "node/shard/shard_leaders.h"
+
+/* Making the map costs more than sending an event, so its slots are kept for so long, unless a leader changes. */
+static const int64_t KEPT_NS = 10 * NS_PER_MS;
+
+static bool take_prefix(struct span *text, const char *prefix)
+{
+    size_t size = strlen(prefix);
+    return text->size >= size && memcmp(text->data, prefix, size) == 0 && span_take(text, size) != NULL;
+}
+
+/* False: it is no keyspace notification. */
+static bool key_of_event(struct span channel, struct span message, struct span *key)
+{
+    bool names_key = take_prefix(&channel, "__keyspace@");
+    if (!names_key && !take_prefix(&channel, "__keyevent@"))
+        return false;
+    while (channel.size > 0 && channel.data[0] >= '0' && channel.data[0] <= '9')
+        channel = span_from(channel, 1);
+    bool is_event = take_prefix(&channel, "__:");
+    *key = names_key ? channel : message;
+    return is_event;
+}
+
+static void find_others_slots(const struct connection *subscriber, uint8_t others[SLOT_COUNT / 8])
+{
+    struct slot_map map;
+    slot_map_of(subscriber, &map);
+    memset(others, !map.by_shards && slot_map_is_spare(&map) ? UINT8_MAX : 0, SLOT_COUNT / 8);
+    for (const struct slot_range *range = map.ranges; map.by_shards && range < map.ranges + map.range_count; range++) {
+        for (uint32_t slot = range->first; range->master != map.nodes[0].master && slot <= range->last;) {
+            bool fills_byte = slot % 8 == 0 && slot + 7 <= range->last;
+            others[slot / 8] |= (uint8_t)(fills_byte ? UINT8_MAX : 1U << slot % 8);
+            slot += fills_byte ? 8 : 1;
+        }
+    }
+}
+
+bool cluster_leaves_event(const struct connection *subscriber, struct span channel, struct span message)
+{
+    struct front *front = subscriber->front;
+    struct span key;
+    if (cluster_mode_of(subscriber) != CLIENT_MODE_CLUSTER || config_of(front)->sends_all_events ||
+        !key_of_event(channel, message, &key))
+        return false;
+    struct cluster_front *kept = cluster_of(front);
+    int64_t leaders_ns = node_shard_leader_changed_ns(front->node);
+    uint64_t group_changes = node_group_changes(front->node);
+    if (front->now_ns >= kept->until_ns || leaders_ns != kept->leaders_ns || group_changes != kept->group_changes) {
+        find_others_slots(subscriber, kept->others_slots);
+        kept->until_ns = front->now_ns + KEPT_NS;
+        kept->leaders_ns = leaders_ns;
+        kept->group_changes = group_changes;
+    }
+    uint32_t slot = slot_of_key(key);
+    return (kept->others_slots[slot / 8] >> slot % 8 & 1) != 0;
+}
