@@ -258,7 +258,75 @@ static void a_read_waits_for_a_transaction(void **state)
     ask(writer, "TX.BEGIN;SET k new", "+OK +OK");
     ask(cache, "GETEX k", "");
     ask(writer, "TX.COMMIT", "+OK");
-    hears(cache, ">2 $10 invalidate ?1 $1 k $3 new " ALL_INVALIDATED);
+    hears(cache, ">2 $10 invalidate ?1 $1 k $3 new");
+}
+
+#define INVALIDATED(key) ">2 $10 invalidate ?1 $1 " key
+
+static void reads_over_shards_invalidate_nothing(void **state)
+{
+    (void)state;
+    split_in_two();
+    ask(writer, "MSET a 1 b 2;SADD c x;SADD d y", "+OK :1 :1");
+    struct connection *cache = connect_cache(), *other = connect_cache(), *all = connect_to(3);
+    ask(all, "HELLO 3;CLIENT TRACKING on BCAST", "*+OK");
+    ask(other, "GET a;GET b;SCARD c;SCARD d", "$1 1 $1 2 :1 :1");
+    for (struct connection *reader = cache; reader != NULL; reader = reader == cache ? all : NULL) {
+        ask(reader, "MGET a b;EXISTS a b;SINTER c d", "?2 $1 1 $1 2 :2 ~0");
+        ask(reader, "MULTI;GET a;GET b;EXEC", "+OK +QUEUED +QUEUED ?2 $1 1 $1 2");
+    }
+    hears(other, "");
+    ask(writer, "SET a 3", "+OK");
+    ask(writer, "SET b 4", "+OK");
+    ask(writer, "DEL c", ":1");
+    ask(writer, "DEL d", ":1");
+    hears(cache, INVALIDATED("a") " " INVALIDATED("b") " " INVALIDATED("c") " " INVALIDATED("d"));
+}
+
+static void a_read_over_shards_is_tracked_only_on_request(void **state)
+{
+    (void)state;
+    split_in_two();
+    struct connection *cache = connect_to(3);
+    ask(cache, "HELLO 3;CLIENT TRACKING on OPTIN;MGET a b;CLIENT CACHING yes;MGET c d", "*+OK ?2 _ _ +OK ?2 _ _");
+    ask(writer, "MSET a 1 b 1 c 1", "+OK");
+    hears(cache, INVALIDATED("c"));
+}
+
+static void a_write_over_shards_invalidates_its_cached_keys(void **state)
+{
+    (void)state;
+    split_in_two();
+    struct connection *cache = connect_cache();
+    ask(cache, "GET a;GET c", "_ _");
+    ask(cache, "MSET a 1 b 1", "+OK " INVALIDATED("a"));
+}
+
+/* The read waits for the lock of b, and so node 3 hears of the write before it has the answer. */
+static void a_key_changes_while_a_read_over_shards_is_under_way(void **state)
+{
+    (void)state;
+    split_in_two();
+    struct connection *caches[] = {connect_cache(), connect_to(3)}, *holder = connect_to(2);
+    ask(caches[1], "HELLO 3;CLIENT TRACKING on BCAST PREFIX b", "*+OK");
+    ask(holder, "TX.BEGIN;SET b new", "+OK +OK");
+    for (int i = 0; i < 2; i++)
+        ask(caches[i], "SUNION c d;LCS a b LEN", "~0");
+    ask(holder, "TX.COMMIT", "+OK");
+    hears(caches[0], ":0 " INVALIDATED("b"));
+    hears(caches[1], INVALIDATED("b") " :0 " INVALIDATED("b"));
+}
+
+static void streams_of_several_shards_are_tracked_after_a_wait(void **state)
+{
+    (void)state;
+    split_in_two();
+    struct connection *cache = connect_cache();
+    ask(cache, "XREAD BLOCK 0 STREAMS a b $ $", "");
+    ask(writer, "XADD a 1-1 f v", "$3 1-1");
+    hears(cache, "%1 * 1-1 ?2 $1 f $1 v");
+    ask(writer, "XADD b 2-2 f v", "$3 2-2");
+    hears(cache, INVALIDATED("b"));
 }
 
 #define STREAM_INVALIDATED ">2 $10 invalidate ?1 $3 a:s"
@@ -325,6 +393,11 @@ int main(void)
         TEST(an_heir_is_born_while_it_has_a_stand_in),
         TEST(a_key_changes_its_group_while_it_is_read),
         TEST(a_read_waits_for_a_transaction),
+        TEST(reads_over_shards_invalidate_nothing),
+        TEST(a_read_over_shards_is_tracked_only_on_request),
+        TEST(a_write_over_shards_invalidates_its_cached_keys),
+        TEST(a_key_changes_while_a_read_over_shards_is_under_way),
+        TEST(streams_of_several_shards_are_tracked_after_a_wait),
         TEST(a_stream_is_tracked_after_a_wait),
         TEST(so_is_a_stream_at_other_nodes),
         TEST(a_reader_is_served_during_a_gap),

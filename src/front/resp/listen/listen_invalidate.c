@@ -5,6 +5,7 @@
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/listen/listen_split.h"
+#include "front/resp/listen/listen_unnoticed.h"
 
 enum { TRIMMED_A_TURN_MAX = 1024, SIFTED_KEYS_MAX = 16384 };
 
@@ -35,8 +36,7 @@ static struct buffer *invalidation_begin(const struct connection *receiver)
     return push;
 }
 
-/* NULL: all keys. */
-static void invalidate(struct connection *connection, const struct span *key)
+void listen_invalidate_for(struct connection *connection, const struct span *key)
 {
     struct connection *receiver = receiver_of(connection);
     if (receiver == NULL)
@@ -64,6 +64,7 @@ void listen_track(struct connection *asker, struct span key)
 void listen_invalidate(struct front *front, struct span key, const struct connection *writer)
 {
     struct audience *keys = &front->listening.keys;
+    listen_noted_key_changed(front, &key);
     while (keys->name_count > 0) {
         struct audience_walk walk = audience_under(keys, key);
         struct audience_entry entry;
@@ -71,7 +72,7 @@ void listen_invalidate(struct front *front, struct span key, const struct connec
             return;
         struct connection *connection = front->places[entry.place].connection;
         if (connection != NULL && listener_tracking(connection).stamp == entry.stamp && !is_spared(connection, writer))
-            invalidate(connection, &key);
+            listen_invalidate_for(connection, &key);
         audience_remove(keys, key, entry.place);
     }
 }
@@ -81,8 +82,9 @@ void listen_invalidate_all(struct front *front)
     struct audience_walk walk = audience_from(&front->listening.audiences[AUDIENCE_TRACKERS], 0);
     for (struct audience_entry entry; audience_next(&walk, &entry);)
         if (listener_tracking(front->places[entry.place].connection).flags != 0) /* else it has yet to begin */
-            invalidate(front->places[entry.place].connection, NULL);
+            listen_invalidate_for(front->places[entry.place].connection, NULL);
     audience_clear(&front->listening.keys);
+    listen_noted_key_changed(front, NULL);
 }
 
 /* Nobody knows which keys the clients of BCAST have. */
@@ -91,7 +93,7 @@ static void invalidate_broadcasts(struct front *front)
     struct audience_walk walk = audience_from(&front->listening.audiences[AUDIENCE_TRACKERS], 0);
     for (struct audience_entry entry; audience_next(&walk, &entry);)
         if ((listener_tracking(front->places[entry.place].connection).flags & TRACKING_BCAST) != 0)
-            invalidate(front->places[entry.place].connection, NULL);
+            listen_invalidate_for(front->places[entry.place].connection, NULL);
 }
 
 void listen_invalidate_slots(struct front *front, uint32_t first_slot, uint32_t end_slot)
@@ -105,15 +107,8 @@ void listen_invalidate_slots(struct front *front, uint32_t first_slot, uint32_t 
     for (struct span rest = buffer_span(&keys), key; is_listed && argument_next(&rest, &key);)
         listen_invalidate(front, key, NULL);
     buffer_free(&keys);
+    listen_noted_key_changed(front, NULL);
     (is_listed ? invalidate_broadcasts : listen_invalidate_all)(front);
-}
-
-void listen_unnoticed(struct connection *asker, uint32_t sequence)
-{
-    if (listener_tracking(asker).flags == 0)
-        return;
-    listener_defer(asker, sequence);
-    invalidate(asker, NULL);
 }
 
 void listen_outdated(struct connection *asker)
@@ -122,7 +117,7 @@ void listen_outdated(struct connection *asker)
         return;
     if (connection_unanswered(asker) > 0)
         listener_defer(asker, asker->tail - 1);
-    invalidate(asker, NULL);
+    listen_invalidate_for(asker, NULL);
 }
 
 /* ---- BCAST ---- */

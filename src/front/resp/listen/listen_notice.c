@@ -73,7 +73,7 @@ static void tell_in_order(struct front *front, struct span notices, struct conne
 }
 
 /* A command that waits for a transaction is answered by a later delivery, whose invalidations must not stay behind it.
- * The cache loses nothing if its own come early too, since all of it is invalidated behind that answer (tx/defer.c). */
+ * The cache loses nothing if its own come early too, since its keys are checked at that answer (listen_unnoticed.h). */
 static bool may_be_held(struct connection *asker, uint32_t sequence, unsigned kinds)
 {
     return listener_tracking(asker).flags != 0 && connection_slot(asker, sequence)->awaits &&

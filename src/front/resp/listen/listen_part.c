@@ -1,5 +1,6 @@
 /* Where the front calls the part `listen` (core/part.h). */
 #include "front/resp/listen/listen_state.h"
+#include "front/resp/listen/listen_unnoticed.h"
 
 enum { PUSH_KEPT_MAX = 1 << 20 };
 
@@ -22,8 +23,15 @@ static void turn(struct front *front)
 static bool init(struct front *front)
 {
     listening_init(front);
+    listen_of(front)->noted_keys = front->listening.keys;
     front->door.noticed = listen_noticed;
     return true;
+}
+
+static void free_state(struct front *front)
+{
+    heap_free(front->heap, listen_of(front)->noted);
+    listening_free(front);
 }
 
 static int64_t next_ns(const struct front *front)
@@ -53,16 +61,29 @@ static bool is_idle(const struct front *front)
            front->queues[LIST_SUBSCRIBING].first == NULL && front->queues[LIST_PUBLISHING].first == NULL;
 }
 
+static void answered(struct connection *connection)
+{
+    listen_forget_answered(connection);
+    listener_answered(connection);
+}
+
+static void freed(struct connection *connection)
+{
+    listen_forget_keys(connection);
+    listener_free(connection);
+}
+
 const struct front_part listen_front_part = {
     .name = "listen",
+    .front_size = sizeof(struct listen_front),
     .connection_size = sizeof(struct listen_client),
     .init = init,
-    .free = listening_free,
+    .free = free_state,
     .turn[PHASE_ENDS] = turn,
     .next_ns = next_ns,
     .is_idle = is_idle,
-    .on_connection[CONNECTION_ANSWERED] = listener_answered,
-    .on_connection[CONNECTION_FREED] = listener_free,
+    .on_connection[CONNECTION_ANSWERED] = answered,
+    .on_connection[CONNECTION_FREED] = freed,
     .admit = admit,
     .route = route,
 };

@@ -2,6 +2,7 @@
 #include "front/resp/listen/listen_split.h"
 
 #include "front/resp/core/front_internal.h"
+#include "front/resp/listen/listen_unnoticed.h"
 #include "node/node_shards.h"
 #include "node/shard/shard_leaders.h"
 #include "service/kv/shard/kv_shard_state.h"
@@ -22,6 +23,8 @@ void listen_split_answer(struct connection *asker, uint32_t sequence, uint32_t g
         return;
     bool is_rerouted = asker->slot_changes != node_slot_changes(asker->front->node);
     asker->barrier |= is_rerouted; /* a pipeline that never ran empty would keep the old number */
-    if (is_rerouted || listen_heir_is_ahead(asker->front, group))
-        listen_unnoticed(asker, sequence);
+    if (!is_rerouted && !listen_heir_is_ahead(asker->front, group))
+        return;
+    listener_defer(asker, sequence);
+    listen_invalidate_for(asker, NULL);
 }

@@ -4,6 +4,18 @@
 
 #include "front/resp/core/front_internal.h"
 
+struct listen_front {
+    /* Of commands that are under way and make no notices (listen_unnoticed.h): */
+    struct audience noted_keys;   /* those that they read, as long as they have not changed */
+    struct noted_command **noted; /* by the place of the connection; NULL: it has none */
+    uint32_t noted_count, noted_capacity;
+};
+
+static inline struct listen_front *listen_of(const struct front *front)
+{
+    return front_state(front, FRONT_PART_listen);
+}
+
 struct listen_client {
     int64_t lags_ns; /* its unsent output has been above the soft limit since then; 0: it is not */
 };

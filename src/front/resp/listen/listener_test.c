@@ -218,7 +218,7 @@ static void invalidations_precede_the_answer_of_a_write_that_is_deferred_twice(v
     step(far);
     bench_advance(bench, 100 * NS_PER_MS);
     settle();
-    hears(one, "> invalidate j new > invalidate nil");
+    hears(one, "> invalidate j new");
 }
 
 /* The error for the second read is kept until the first has its answer, and no invalidation can make it stale. */

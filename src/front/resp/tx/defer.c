@@ -11,6 +11,7 @@
  * together are those of one group. */
 #include "front/resp/block/block_state.h"
 #include "front/resp/block/span_wait.h"
+#include "front/resp/listen/listen_unnoticed.h"
 #include "front/resp/memory/front_memory.h"
 #include "front/resp/core/front_rules.h"
 #include "front/resp/multi/multi_state.h"
@@ -267,6 +268,7 @@ static const char *hand_in_alone(struct connection *connection, uint32_t sequenc
         return "ERR the connection ended while the command waited; it has had no effect";
     if (connection->patience.until_ns == 0)
         connection->patience = await_begin(&front->access, node_request_timeout_ns(front->node));
+    listen_note_keys(connection, sequence, command);
     const char *error = await_hand_in(&front->access, connection->caller.group, command, &connection->patience,
                                       blocking ? connection->tie : 0, connection_cookie(connection, sequence));
     connection_slot(connection, sequence)->awaits = error == NULL;

@@ -19,14 +19,13 @@
 
 enum { FAILURES_MAX = 2 };
 
-/* Monitors and client-side caches would hear of each round. A gateway compares the answers of several members, so it
- * has no single index for them. */
+/* Monitors would hear of each round. A gateway compares the answers of several members, so it has no single index for
+ * them. */
 bool read_suits(const struct coordinator *coordinator, const struct command *command)
 {
     struct front *front = coordinator->front;
     if ((command->op != OP_MGET && command->op != OP_EXISTS) || coordinator_has_token(coordinator) ||
-        coordinator->connection->listener != NULL || (front->door.notices_wanted & WANTS_COMMANDS) != 0 ||
-        !node_can(front->node)->see_progress)
+        (front->door.notices_wanted & WANTS_COMMANDS) != 0 || !node_can(front->node)->see_progress)
         return false;
     for (uint32_t i = 0; i < coordinator->party_count; i++)
         if (!plan_is_shard(coordinator, i))

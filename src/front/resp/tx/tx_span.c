@@ -7,6 +7,7 @@
 #include "front/resp/core/front_text.h"
 #include "front/resp/core/front_wrapper.h"
 #include "front/resp/shards/shard_usage.h"
+#include "front/resp/listen/listen_unnoticed.h"
 #include "front/resp/shards/sharded.h"
 #include "front/resp/tx/coordinator.h"
 #include "node/capabilities.h"
@@ -71,6 +72,8 @@ const char *span_begin(struct connection *connection, uint32_t sequence, struct 
 const char *tx_span(struct connection *connection, uint32_t sequence, struct span command)
 {
     connection->front->access.handed_in = true;
+    if (!connection->blocks) /* one that waits notes its keys itself */
+        listen_note_keys(connection, sequence, command);
     return span_begin(connection, sequence, command, NULL);
 }
 
