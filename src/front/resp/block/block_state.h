@@ -2,7 +2,13 @@
 #ifndef LOCKSTEP_FRONT_RESP_BLOCK_BLOCK_STATE_H
 #define LOCKSTEP_FRONT_RESP_BLOCK_BLOCK_STATE_H
 
+#include "front/resp/block/lookout.h"
 #include "front/resp/core/front_internal.h"
+
+static inline struct lookouts *lookouts_of(const struct front *front)
+{
+    return front_state(front, FRONT_PART_block);
+}
 
 struct block_client {
     struct span_wait *span_wait; /* block/span_wait.h */

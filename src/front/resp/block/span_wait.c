@@ -8,12 +8,12 @@
 #include "front/resp/block/span_words.h"
 #include "front/resp/groups/front_group.h"
 #include "front/resp/shards/shard_usage.h"
+#include "front/resp/listen/listen_unnoticed.h"
 #include "front/resp/tx/tx.h"
 #include "node/node_shards.h"
 
-/* A watch is renewed after so long. With the option CLAIM, time alone can give XREADGROUP something to take. */
-enum { WATCH_MS = 30000, CLAIM_WATCH_MS = 100 };
-enum { REST_MS = 20 }; /* after a step that has failed */
+/* With the option CLAIM, time alone can give XREADGROUP something to take. */
+enum { CLAIM_WATCH_MS = 100 };
 
 static const char no_memory[] = "OOM no memory left to hold the request";
 #define CANNOT_WAIT                                                                                                    \
@@ -29,10 +29,11 @@ struct span_wait {
     uint32_t sequence;
     uint32_t round;      /* of the asks whose answers count */
     uint32_t unanswered; /* of a look */
-    bool checked;        /* the service has found nothing wrong with the arguments */
-    bool seen_ready;     /* a key was ready before the present look began */
-    bool failed;         /* the last step has */
-    bool tries_once;     /* the client cannot wait */
+    uint32_t seen; /* the first key of a pop that was ready before the present look began, or the number of keys */
+    struct sleeper sleeper;
+    bool checked;    /* nothing is wrong with the arguments, or with the types of the keys */
+    bool failed;     /* the last step has */
+    bool tries_once; /* the client cannot wait */
     int64_t step_ns, deadline_ns;
 };
 
@@ -45,14 +46,32 @@ static void go_to(struct span_wait *wait, enum step step)
     wait->step = step;
     wait->step_ns = 0;
     wait->round++;
+    wait->sleeper.sleeps = false;
     park(wait->connection, &waiting, PARK_AT_ONCE);
 }
 
 static void look_again_later(struct span_wait *wait)
 {
     go_to(wait, TO_LOOK);
-    wait->step_ns = wait->connection->front->now_ns + REST_MS * NS_PER_MS;
+    wait->seen = wait->words.key_count;
+    wait->step_ns = wait->connection->front->now_ns + LOOKOUT_REST_MS * NS_PER_MS;
     wait->failed = true;
+}
+
+static void wake(struct sleeper *sleeper, uint32_t key, enum lookout_news news)
+{
+    struct span_wait *wait = LINK_OWNER(sleeper, struct span_wait, sleeper);
+    wait->seen = wait->words.reads_streams ? wait->words.key_count : key;
+    if (news == LOOKOUT_FAILED)
+        look_again_later(wait);
+    else
+        go_to(wait, TO_LOOK);
+}
+
+static void for_all_posts(struct span_wait *wait, void (*function)(struct post *post))
+{
+    for (uint32_t place = 0; place < wait->words.key_count; place++)
+        function(&wait->words.keys[place].post);
 }
 
 /* ---- beginning and ending ---- */
@@ -77,6 +96,8 @@ static bool begin(struct connection *connection, struct span command)
                             : block_client_of(connection)->held_ns + wait->words.timeout_ns;
     connection_slot(connection, wait->sequence)->awaits = true; /* so that defer_hears gets its answers */
     wait->tries_once = !connection->blocks;
+    wait->seen = wait->words.key_count;
+    wait->sleeper.wake = wake;
     go_to(wait, wait->words.malformed || wait->tries_once ? TO_TAKE : TO_LOOK);
     return true;
 }
@@ -130,18 +151,10 @@ void span_wait_free(struct connection *connection)
     if (wait == NULL)
         return;
     unpark(connection, PARK_SPAN_WAIT);
+    for_all_posts(wait, lookout_leave);
     span_words_free(&wait->words);
     heap_free(connection->front->heap, wait);
     block_client_of(connection)->span_wait = NULL;
-}
-
-static void stop_watching(struct span_wait *wait)
-{
-    struct access *access = &wait->connection->front->access;
-    for (struct awaited_key *key = wait->words.keys; key < wait->words.keys + wait->words.key_count; key++) {
-        access->handed_in |= key->patience.tie != 0;
-        await_answered(access, &key->patience);
-    }
 }
 
 /* Answers as the node would. The connection may be gone afterwards. */
@@ -153,7 +166,6 @@ static void finish(struct span_wait *wait, enum answer_kind kind, const char *te
         .kind = kind, .bytes = span_string(text), .taken_ns = front->now_ns, .now_ns = front->now_ns};
     uint64_t cookie = connection_cookie(connection, wait->sequence);
     connection_slot(connection, wait->sequence)->awaits = false;
-    stop_watching(wait);
     span_wait_free(connection);
     front_answer_for_node(front, cookie, &answer);
 }
@@ -174,7 +186,7 @@ bool span_wait_unblock(struct connection *connection, bool error)
     return true;
 }
 
-/* ---- asks about one key ---- */
+/* ---- looking ---- */
 
 /* NULL: the answer no longer counts. */
 static struct span_wait *wait_of(const struct ask *ask)
@@ -209,19 +221,21 @@ static bool is_passing(const struct answer *answer)
     return false;
 }
 
-/* For the first ready key of a pop, the earlier keys must have been empty after it was filled. That takes two looks. */
+/* For the first ready key of a pop, the earlier keys must have been empty after it was filled. So a look covers only
+ * the keys before the one that was seen ready, and another follows if it finds one of them ready. */
 static void end_look(struct span_wait *wait)
 {
     struct span_words *words = &wait->words;
     uint32_t first = 0;
-    while (first < words->key_count && !words->keys[first].ready)
+    while (first < wait->seen && !words->keys[first].ready)
         first++;
     bool found = first < words->key_count;
-    bool again = found && first > 0 && !words->reads_streams && !wait->seen_ready;
-    for (uint32_t i = first + 1; !words->reads_streams && i < words->key_count; i++)
-        words->keys[i].ready = false;
+    bool again = first > 0 && first < wait->seen && !words->reads_streams;
+    for (uint32_t i = 0; !words->reads_streams && i < words->key_count; i++)
+        words->keys[i].ready = i == first;
     words->keys[0].ready |= !found; /* one key is enough to have the arguments checked */
-    wait->seen_ready = again;
+    wait->checked |= !found && words->is_sound;
+    wait->seen = again ? first : words->key_count;
     wait->failed = false;
     go_to(wait, again ? TO_LOOK : found || !wait->checked ? TO_TAKE : TO_WATCH);
 }
@@ -247,55 +261,63 @@ static void hear_of_look(const struct ask *ask, const struct answer *answer)
         end_look(wait);
 }
 
-static void hear_of_watch(const struct ask *ask, const struct answer *answer)
-{
-    struct span_wait *wait = wait_of(ask);
-    if (wait == NULL)
-        return;
-    wait->seen_ready = is_answer(answer, READY_YES);
-    if (wait->seen_ready || is_null(answer))
-        go_to(wait, TO_LOOK);
-    else
-        look_again_later(wait);
-}
-
-static bool ask_about(struct span_wait *wait, uint32_t place, struct buffer *command)
+static bool look_at(struct span_wait *wait, uint32_t place, struct buffer *command)
 {
     struct front *front = wait->connection->front;
-    struct awaited_key *key = &wait->words.keys[place];
-    bool looks = wait->step == LOOKING;
-    int64_t watch_ms = wait->words.claims ? CLAIM_WATCH_MS : WATCH_MS;
-    char digits[NUMBER_INTEGER_SIZE_MAX];
+    const struct awaited_key *key = &wait->words.keys[place];
     buffer_clear(command);
-    if (!span_words_ask(&wait->words, key, span_of(digits, looks ? 0 : number_print_i64(digits, watch_ms)), command))
+    if (!span_words_ask(&wait->words, key, span_string(""), command))
         return false;
     const struct ask ask = {.group = front_group_of_key(front, key->name),
-                            .read = looks,
+                            .read = true,
                             .command = buffer_span(command),
-                            .done = looks ? hear_of_look : hear_of_watch,
+                            .done = hear_of_look,
                             .context = front,
                             .note = (uint64_t)wait->round << 32 | place,
                             .waiter = connection_cookie(wait->connection, wait->sequence)};
-    if (!node_reach_group(front->node, ask.group))
-        return false;
-    if (looks)
-        return ask_begin(&front->access, &ask);
-    key->patience = await_begin(&front->access, WATCH_MS * NS_PER_MS);
-    return node_request_room(front->node, ask.group, false) && ask_once(&front->access, &ask, &key->patience) == NULL;
+    return node_reach_group(front->node, ask.group) && ask_begin(&front->access, &ask);
 }
 
 /* ---- the steps ---- */
 
-static void ask_about_all(struct span_wait *wait, enum step step)
+static void look(struct span_wait *wait)
 {
     struct buffer command = {.heap = wait->connection->front->heap};
-    stop_watching(wait);
-    wait->step = step;
-    wait->unanswered = wait->words.key_count;
-    for (uint32_t place = 0; wait->step == step && place < wait->words.key_count; place++)
-        if (!ask_about(wait, place, &command))
+    if (wait->words.reads_streams) {
+        for_all_posts(wait, lookout_leave); /* a look may change the ids, and so the questions */
+        listen_note_keys(wait->connection, wait->sequence, buffer_span(&wait->words.bytes));
+    }
+    wait->step = LOOKING;
+    wait->unanswered = wait->seen;
+    if (wait->seen == 0)
+        end_look(wait);
+    for (uint32_t place = 0; wait->step == LOOKING && place < wait->seen; place++)
+        if (!look_at(wait, place, &command))
             look_again_later(wait);
     buffer_free(&command);
+}
+
+static void watch(struct span_wait *wait)
+{
+    struct front *front = wait->connection->front;
+    struct span_words *words = &wait->words;
+    struct buffer question = {.heap = front->heap};
+    char digits[NUMBER_INTEGER_SIZE_MAX];
+    struct span timeout = span_of(digits, number_print_i64(digits, words->claims ? CLAIM_WATCH_MS : LOOKOUT_WATCH_MS));
+    wait->step = WATCHING;
+    wait->sleeper.sleeps = true;
+    for_all_posts(wait, lookout_release);
+    for (uint32_t place = 0; wait->step == WATCHING && place < words->key_count; place++) {
+        struct awaited_key *key = &words->keys[place];
+        if (key->post.lookout != NULL)
+            continue;
+        key->post = (struct post){.sleeper = &wait->sleeper, .key = place};
+        buffer_clear(&question);
+        if (!span_words_ask(words, key, timeout, &question) ||
+            !lookout_join(front, &key->post, buffer_span(&question), words->reads_streams))
+            look_again_later(wait);
+    }
+    buffer_free(&question);
 }
 
 static void take(struct span_wait *wait)
@@ -304,9 +326,12 @@ static void take(struct span_wait *wait)
     struct buffer command = {.heap = connection->front->heap};
     reserve_promise(connection, connection_slot(connection, wait->sequence), reserve_share(connection));
     wait->step = TAKING;
-    const char *error = span_words_encode(&wait->words, wait->tries_once, &command)
-                            ? tx_span(connection, wait->sequence, buffer_span(&command))
-                            : no_memory;
+    if (!wait->words.moves) /* that takes several steps, and a lookout would still find its element */
+        for_all_posts(wait, lookout_release);
+    bool encoded = span_words_encode(&wait->words, wait->tries_once, &command);
+    if (encoded && !wait->words.reads_streams)
+        listen_note_keys(connection, wait->sequence, buffer_span(&command));
+    const char *error = encoded ? tx_span(connection, wait->sequence, buffer_span(&command)) : no_memory;
     buffer_free(&command);
     if (error != NULL)
         finish(wait, ANSWER_REFUSED, error);
@@ -421,8 +446,10 @@ static void resume(struct connection *connection)
         park_hasten(connection, PARK_SPAN_WAIT, wait->deadline_ns);
     if (wait->step_ns > connection->front->now_ns)
         park_hasten(connection, PARK_SPAN_WAIT, wait->step_ns);
-    else if (wait->step == TO_LOOK || wait->step == TO_WATCH)
-        ask_about_all(wait, wait->step == TO_LOOK ? LOOKING : WATCHING);
+    else if (wait->step == TO_LOOK)
+        look(wait);
+    else if (wait->step == TO_WATCH)
+        watch(wait);
     else if (wait->step == TO_TAKE)
         take(wait);
 }

@@ -5,13 +5,14 @@
  *   look    it reads which keys have something (service/kv/wait/kv_ready.h)
  *   take    it runs the command for only those keys, as a transaction, which never waits. For a pop that is the first
  *           such key, so no value travels between shards. Any answer but null is the client's
- *   watch   it leaves a waiter at each key that takes nothing, and looks again when one of them is answered
+ *   watch   it sleeps in the line of a lookout at each key, and looks again when one of them calls it
  *
  * A gateway cannot watch, and the library's shared connection must not wait. There the whole command runs once, and
  * the answer is an error if it would have to wait.
  *
  *     span_wait.c    the steps
- *     span_words.c   the arguments of the commands */
+ *     span_words.c   the arguments of the commands
+ *     lookout.c      the lookouts */
 #ifndef LOCKSTEP_FRONT_BLOCK_SPAN_WAIT_H
 #define LOCKSTEP_FRONT_BLOCK_SPAN_WAIT_H
 

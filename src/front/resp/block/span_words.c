@@ -34,14 +34,15 @@ static void read_timeout(struct span_words *words)
     for (struct span word; argument_next(&rest, &word);)
         last = word;
     words->timeout_ns = timeout_of(last, NS_PER_S);
+    words->is_sound = !words->counts_keys && !words->moves &&
+                      (words->timeout_ns != INT64_MAX || span_equal(last, span_string("0")));
 }
 
 /* BLMOVE waits only for its source. */
 static void read_keys(struct span_words *words, const struct command *command)
 {
-    bool moves = command->op == OP_BLMOVE || command->op == OP_BRPOPLPUSH;
     struct command_keys keys = command_keys_of(command_by_op(command->op), command);
-    for (struct span key; !(moves && words->key_count > 0) && command_keys_next(&keys, &key);)
+    for (struct span key; !(words->moves && words->key_count > 0) && command_keys_next(&keys, &key);)
         words->keys[words->key_count++].name = key;
     words->malformed = keys.malformed || words->key_count == 0;
     if (words->malformed)
@@ -67,6 +68,7 @@ bool span_words_read(struct span_words *words, struct heap *heap, struct span en
     uint16_t op = words->op = command.op;
     words->flags = command.flags & (uint16_t)~KV_FLAG_FOLLOWS;
     words->counts_keys = op == OP_BLMPOP || op == OP_BZMPOP;
+    words->moves = op == OP_BLMOVE || op == OP_BRPOPLPUSH;
     words->reads_streams = op == OP_XREAD || op == OP_XREADGROUP;
     words->kind = op == OP_XREAD                                              ? READY_KIND_STREAM
                   : op == OP_XREADGROUP                                       ? READY_KIND_GROUP
@@ -117,7 +119,7 @@ bool span_words_encode(const struct span_words *words, bool all, struct buffer *
 bool span_words_ask(const struct span_words *words, const struct awaited_key *key, struct span timeout,
                     struct buffer *out)
 {
-    struct span id = words->reads_streams ? key->id : span_string("");
+    struct span id = words->reads_streams ? key->id : span_string(timeout.size > 0 ? READY_FOR_MANY : "");
     const struct span arguments[READY_ARGUMENTS] = {key->name, span_string(words->kind), timeout,
                                                     id,        words->group,             words->consumer};
     size_t at = out->size;

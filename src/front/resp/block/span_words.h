@@ -3,15 +3,15 @@
 #ifndef LOCKSTEP_FRONT_BLOCK_SPAN_WORDS_H
 #define LOCKSTEP_FRONT_BLOCK_SPAN_WORDS_H
 
-#include "access/await.h"
 #include "base/buffer.h"
+#include "front/resp/block/lookout.h"
 #include "service/kv/wait/kv_ready.h"
 
 struct awaited_key {
     struct span name, id;
     char newest[READY_ID_SIZE_MAX]; /* what "$" meant; `id` then points here */
     bool ready;
-    struct patience patience; /* of the waiter that watches it */
+    struct post post;
 };
 
 struct span_words {
@@ -21,7 +21,8 @@ struct span_words {
     struct span before, after;   /* the arguments around the keys, without their number and their ids */
     struct span group, consumer; /* of XREADGROUP */
     int64_t timeout_ns;          /* INT64_MAX: for ever */
-    bool counts_keys, reads_streams, claims;
+    bool counts_keys, moves, reads_streams, claims;
+    bool is_sound;  /* the service would find nothing wrong with the arguments */
     bool malformed; /* only the whole command can say what is wrong */
     uint32_t key_count;
     struct awaited_key *keys;

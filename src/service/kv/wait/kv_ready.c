@@ -2,6 +2,8 @@
 #include "service/kv/wait/kv_ready.h"
 
 #include "service/kv/stream/kv_stream_call.h"
+#include "service/kv/wait/kv_waiter.h"
+#include "service/kv/zset/kv_zset.h"
 
 static bool has_entry_after(const struct items *stream, struct stream_id id)
 {
@@ -21,6 +23,23 @@ static bool is_ready_for_consumer(const struct items *stream, struct span id, st
     return !kv_argument_is(id, ">") || !kv_stream_group_find(stream, name, &group) ||
            !kv_stream_consumer_find(stream, group.number, consumer, &(struct stream_consumer){0}) ||
            has_entry_after(stream, group.delivered);
+}
+
+uint64_t kv_ready_count(struct kv *kv, const struct spot *spot, struct span encoded)
+{
+    enum { ID_PLACE = 3 };
+    enum kv_type type = spot->entry != NULL ? (enum kv_type)spot->entry->type : TYPE_STRING;
+    struct command command;
+    struct span id = {0};
+    if ((kv->level != 0 && kv->level < LEVEL_LOOKOUTS) || (type != TYPE_LIST && type != TYPE_ZSET) ||
+        !command_open(encoded, &command) || command.op != OP_KEY_READY)
+        return 0;
+    for (int place = 0; place <= ID_PLACE; place++)
+        (void)argument_next(&command.arguments, &id);
+    if (!span_equal(id, span_string(READY_FOR_MANY)))
+        return 0;
+    struct kv_value value = kv_value_at(kv, spot, type);
+    return type == TYPE_LIST ? items_count(&value.items) : kv_zset_count(&value);
 }
 
 void kv_key_ready(struct kv_call *call)
@@ -43,6 +62,12 @@ void kv_key_ready(struct kv_call *call)
         }
         ready = wait.needs_key ? !exists || is_ready_for_consumer(&stream.items, id, group, consumer)
                                : is_ready_for_reader(&stream.items, id);
+    }
+    uint64_t count = exists ? kv_ready_count(call->kv, &spot, call->command->whole) : 0;
+    if (count > 0) {
+        kv_call_array(call, 1);
+        kv_call_count(call, (int64_t)count);
+        return;
     }
     if (ready || timeout.size == 0 || (kv_wait_milliseconds(call, timeout, &wait.timeout_ms) && !kv_wait(call, &wait)))
         (void)reply_append(call->reply, span_string(ready ? READY_YES : is_other ? READY_OTHER_TYPE : READY_NO));

@@ -11,6 +11,7 @@
 #include "service/kv/lock/kv_lock.h"
 #include "service/kv/shard/kv_shard.h"
 #include "service/kv/tx/tx.h"
+#include "service/kv/wait/kv_ready.h"
 #include "service/kv/wait/kv_waiter.h"
 
 static const char cannot_wait[] = "ERR there is nothing to take, and the command cannot wait here: that takes a "
@@ -141,12 +142,16 @@ static void time_out(struct kv *kv, const struct waiter *waiter)
 }
 
 /* A retry that comes too early does no harm, so it is only ever brought forward. */
-static void go_on_waiting(struct kv *kv, const struct waiter *waiter, uint64_t stirred)
+static void retry_at(struct kv *kv, const struct waiter *waiter, int64_t retry_ns)
 {
-    int64_t retry_ns = kv->waiting.retry_ns;
-    unstir_from(&kv->waiting, stirred);
     if (retry_ns != 0 && retry_ns < (waiter->retry_ns != 0 ? waiter->retry_ns : waiter->deadline_ns))
         kv_waiter_set_retry(kv, waiter, retry_ns);
+}
+
+static void go_on_waiting(struct kv *kv, const struct waiter *waiter, uint64_t stirred)
+{
+    unstir_from(&kv->waiting, stirred);
+    retry_at(kv, waiter, kv->waiting.retry_ns);
 }
 
 /* A waiter's room is below its client's limit, so a larger answer is deferred and its node asks again with more. XREAD
@@ -211,14 +216,27 @@ static bool may_be_gone(struct kv *kv, const struct waiter *waiter)
 static void serve_line(struct kv *kv, struct spot spot, uint8_t line)
 {
     struct waiter waiter = {0};
+    uint64_t lookouts = 0; /* waiters for many clients that it has met (kv_ready.h) */
     while (kv_waiter_behind(kv, &spot, line, waiter.ticket.index, &waiter)) {
         spot = kv_store_find(kv, spot.db, spot.key);
         bool there = spot.entry != NULL && spot.entry->type == (line_is_of_queue(line) ? TYPE_QUEUE : waiter.type);
         if (there == (line == LINE_NEEDS_KEY) || may_be_gone(kv, &waiter) || meets_transaction(kv, &waiter))
             return;
-        if (!execute_again(kv, &waiter) && line_is_of_queue(line))
+        uint64_t elements = kv_ready_count(kv, &spot, waiter.command);
+        if (elements > 0 && lookouts++ >= elements)
+            retry_at(kv, &waiter, kv->now_ns + READY_GRACE_MS * NS_PER_MS);
+        else if (!execute_again(kv, &waiter) && line_is_of_queue(line))
             return;
     }
+}
+
+/* The key is gone, so the lookouts that were passed over need no retry, which would cost an entry in the log. They
+ * stand at the head of their line. */
+static void end_grace(struct kv *kv, const struct spot *spot, uint8_t line)
+{
+    struct waiter waiter = {0};
+    while (kv_waiter_behind(kv, spot, line, waiter.ticket.index, &waiter) && waiter.retry_ns != 0)
+        kv_waiter_set_retry(kv, &waiter, 0);
 }
 
 static void serve_first_key(struct kv *kv)
@@ -229,6 +247,10 @@ static void serve_first_key(struct kv *kv)
     bool is_queue = spot.entry != NULL && spot.entry->type == TYPE_QUEUE;
     if (spot.entry != NULL)
         serve_line(kv, spot, spot.entry->type);
+    if (spot.entry == NULL && (kv->level == 0 || kv->level >= LEVEL_LOOKOUTS)) {
+        end_grace(kv, &spot, TYPE_LIST);
+        end_grace(kv, &spot, TYPE_ZSET);
+    }
     if (is_queue)
         serve_line(kv, spot, LINE_DEAD_LETTERS);
     serve_line(kv, spot, LINE_NEEDS_KEY);

@@ -189,6 +189,26 @@ static void an_internal_waiter_holds_the_prefix_of_its_key(void **state)
     assert_false(kv_holds_prefix(test->kv, span_string("b:")));
 }
 
+static void an_element_wakes_one_lookout_and_the_next_after_a_grace(void **state)
+{
+    (void)state;
+    for (uint64_t client = 1; client <= 4; client++)
+        kv_waiters_ask(&clients, client, "KEY_READY jobs " READY_KIND_LIST " 0 " READY_FOR_MANY " - -");
+    expect(test, "RPUSH jobs a", ":1|");
+    expect_later(&clients, 1, "*1|:1|");
+    expect_later(&clients, 2, "");
+    assert_int_equal(test->tick_at_ns, test->now_ns + READY_GRACE_MS * NS_PER_MS);
+    test->now_ns = test->tick_at_ns;
+    expect(test, "SET other 1", "+OK|");
+    expect_later(&clients, 2, "*1|:1|");
+    expect(test, "LPOP jobs", "$1|a|");
+    assert_int_equal(test->tick_at_ns, SERVICE_NO_TICK);
+    expect_later(&clients, 3, "");
+    expect(test, "RPUSH jobs a b c", ":3|");
+    expect_later(&clients, 3, "*1|:3|");
+    expect_later(&clients, 4, "*1|:3|");
+}
+
 /* A checkpoint has no stirred keys. One that was left would have the next waiter executed twice, but not everywhere. */
 static void no_key_stays_stirred_when_the_last_waiter_leaves(void **state)
 {
@@ -228,6 +248,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_waiter_in_doubt_keeps_its_place, set_up, tear_down),
         cmocka_unit_test_setup_teardown(timeouts_and_who_cannot_wait, set_up, tear_down),
         cmocka_unit_test_setup_teardown(an_internal_waiter_holds_the_prefix_of_its_key, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(an_element_wakes_one_lookout_and_the_next_after_a_grace, set_up, tear_down),
         cmocka_unit_test(no_key_stays_stirred_when_the_last_waiter_leaves),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

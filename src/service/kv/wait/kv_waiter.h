@@ -53,4 +53,7 @@ bool kv_waiter_wants_name(const struct kv *kv, const struct spot *spot);
 /* The length of a line, with those of keys that have the same hash. */
 uint64_t kv_waiter_count(const struct kv *kv, const struct spot *spot, uint8_t line);
 
+/* From kv_ready.c: the number of the key's elements if the command is a KEY_READY for many clients, and otherwise 0. */
+uint64_t kv_ready_count(struct kv *kv, const struct spot *spot, struct span encoded);
+
 #endif
