@@ -261,6 +261,11 @@ const struct kv_shard *node_shard(const struct node *node, uint32_t group)
     return NULL;
 }
 
+const struct kv_shard *node_shard_as_told(const struct node *node, uint32_t group)
+{
+    return node_shard(node, group);
+}
+
 uint32_t node_slot_changes(const struct node *node)
 {
     (void)node;

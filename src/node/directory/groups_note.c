@@ -3,6 +3,7 @@
 
 #include "node/directory/directory_rules.h"
 #include "node/kernel/node_parts.h"
+#include "node/kernel/node_reroute.h"
 #include "node/succession/succession.h"
 #include "service/directory/directory_shards.h"
 #include "storage/note.h"
@@ -46,6 +47,7 @@ int node_groups_write_note(struct node *node, const struct directory *directory,
         return error;
     bool moves_keys = has_new_prefix(directory, &node->directory);
     uint32_t first_shard = directory_slot_owner(&node->directory, 0);
+    node_tell_ended_transfers(node, directory);
     if (!directory_copy(&node->directory, directory))
         return ERROR_NO_MEMORY;
     /* A node that has found the first shard before it is listed stays sharded, since it may have remote members. */

@@ -19,6 +19,7 @@
 #include "node/directory/directory_rules.h"
 #include "node/gateway/gateway.h"
 #include "node/kernel/node_parts.h"
+#include "node/kernel/node_reroute.h"
 #include "node/memory/suspend.h"
 #include "node/node_copy.h"
 #include "node/succession/succession.h"
@@ -142,7 +143,10 @@ static void follow(struct node *node, const struct directory *directory)
 {
     bool newer = node_directory_is_news(node, directory);
     uint64_t bound = bound_of_promises(node);
-    if (newer && concerns_others_alone(node, directory) && directory_copy(&node->directory, directory)) {
+    bool is_lazy = newer && concerns_others_alone(node, directory);
+    if (is_lazy)
+        node_tell_ended_transfers(node, directory);
+    if (is_lazy && directory_copy(&node->directory, directory)) {
         newer = false;
         if (hosting_of(node)->lazy_ns == 0)
             hosting_of(node)->lazy_ns = node->now_ns + LAZY_S * NS_PER_S;

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "node/kernel/node_parts.h"
+#include "node/kernel/node_reroute.h"
 #include "node/kernel/node_start.h"
 #include "node/shard/shard_internal.h"
 #include "node/shard/shard_leaders.h"
@@ -54,7 +55,20 @@ void node_follow_heir(struct node *node, uint32_t heir)
 void node_follow_transfer(struct node *node, uint32_t number, uint32_t edge)
 {
     struct shards *shards = node->parts[PART_shard];
-    shards->heirs_followed += directory_follow_transfer(&node->directory, number, edge);
+    const struct directory_transfer *transfer = directory_find_transfer(&node->directory, number);
+    uint32_t old_edge = transfer != NULL ? transfer->edge : 0;
+    if (transfer == NULL || !directory_follow_transfer(&node->directory, number, edge))
+        return;
+    shards->heirs_followed++;
+    node_tell_new_edge(node, transfer, old_edge);
+}
+
+const struct kv_shard *node_shard_as_told(const struct node *node, uint32_t group)
+{
+    const struct member *member = node_member_of(node, group);
+    bool tells = member != NULL && !member->role->is_silent && member->stand_in == NULL &&
+                 member->state_index >= member->noticed_index;
+    return tells ? node_shard(node, group) : NULL;
 }
 
 uint32_t node_slot_changes(const struct node *node)

@@ -1,6 +1,7 @@
 /* Notices (kv_notice.h). What is done here differs from member to member, so it changes neither state nor answers. */
 #include "contract/text.h"
 #include "service/kv/kv_value.h"
+#include "service/kv/transfer/slots_notice.h"
 
 enum {
     NOTICES_BYTES_MAX = 256 << 20, /* of one delivery, */
@@ -86,9 +87,10 @@ void kv_notice_database(struct kv *kv, uint32_t db)
 
 void kv_notice_slots(struct kv *kv, uint32_t first_slot, uint32_t end_slot)
 {
-    uint8_t slots[4];
-    store_u16(slots, (uint16_t)first_slot);
-    store_u16(slots + 2, (uint16_t)end_slot);
+    const struct kv_transfer *transfer = &kv->shard.transfer;
+    uint8_t slots[SLOTS_NOTICE_SIZE];
+    slots_notice_store(slots, &(struct slots_notice){transfer->role == TRANSFER_GIVES ? SLOTS_GIVEN : SLOTS_TAKEN,
+                                                     first_slot, end_slot, transfer->number, transfer->partner});
     if ((kv->telling.wanted & WANTS_KEYS) != 0)
         kv_notice(kv, NOTICE_FLUSHED, 0, span_of(slots, sizeof slots), (struct span){0});
 }

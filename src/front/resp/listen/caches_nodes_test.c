@@ -4,6 +4,8 @@
 
 enum { SLOT_OF_A = 15495 };
 
+#define INVALIDATED(key) ">2 $10 invalidate ?1 $1 " key
+
 static struct connection *connect_cache(void)
 {
     struct connection *cache = connect_to(3);
@@ -165,30 +167,114 @@ static bool is_of_group_for_third(struct bench *network, const struct header *he
     return network->receiver == 3 && header->group == network->word;
 }
 
+/* A split by copying, as below level 11. */
+static void give_birth_to_heir(void)
+{
+    char why[NODE_WHY_SIZE];
+    uint32_t parent = directory_slot_owner(node_directory(node_at(1)), 0);
+    assert_true(node_shard_split(node_at(1), parent, SLOT_COUNT / 2, UNHEARD, why));
+}
+
+/* Returns a cache at node 3 that has read the key a. Then the key is written, and node 3 hears no more of its shard. */
+static struct connection *cache_behind_a_write(const char *mode)
+{
+    struct connection *cache = connect_to(3);
+    split_first();
+    pass(3000);
+    ask(cache, "HELLO 3", "*");
+    ask(cache, mode, "+OK");
+    ask(cache, "GET a", "_");
+    bench->word = directory_slot_owner(node_directory(node_at(3)), SLOT_OF_A);
+    bench->lose = is_of_group_for_third;
+    ask(writer, "SET a new", "+OK");
+    return cache;
+}
+
+static void await_new_owner_of_a(void)
+{
+    for (int waits = 0; directory_slot_owner(node_directory(node_at(3)), SLOT_OF_A) == bench->word; waits++) {
+        assert_true(waits < 100);
+        pass(50);
+    }
+}
+
 /* Node 3 has a copy of neither shard. The heir knows it from the parent, so its journal has all since its birth. */
 static void a_line_to_an_heir_overtakes_the_line_to_its_parent(void **state)
 {
     (void)state;
     make_third_follow();
-    split_first();
-    pass(3000);
-    struct connection *cache = connect_cache();
-    ask(cache, "GET a", "_");
-    uint32_t parent = directory_slot_owner(node_directory(node_at(3)), 0);
-    assert_int_equal(directory_slot_owner(node_directory(node_at(3)), SLOT_OF_A), parent);
-    bench->word = parent;
-    bench->lose = is_of_group_for_third;
-    ask(writer, "SET a new", "+OK");
-    send_to(writer, "SHARD.SPLIT shard-1");
-    pass(1000);
-    assert_int_not_equal(directory_slot_owner(node_directory(node_at(3)), SLOT_OF_A), parent);
+    struct connection *cache = cache_behind_a_write("CLIENT TRACKING on");
+    give_birth_to_heir();
+    await_new_owner_of_a();
     ask(cache, "GET a", ALL_INVALIDATED " $3 new");
     bench->lose = NULL;
+}
+
+static void a_receiver_overtakes_its_giver(const char *mode, const char *expected)
+{
+    struct connection *cache = cache_behind_a_write(mode);
+    send_to(writer, "SHARD.SPLIT shard-1");
+    await_new_owner_of_a();
+    ask(cache, "GET a", expected);
+    bench->lose = NULL;
+}
+
+static void a_copy_of_a_receiver_overtakes_the_copy_of_its_giver(void **state)
+{
+    (void)state;
+    a_receiver_overtakes_its_giver("CLIENT TRACKING on", INVALIDATED("a") " $3 new");
+}
+
+static void a_line_to_a_receiver_overtakes_the_line_to_its_giver(void **state)
+{
+    (void)state;
+    make_third_follow();
+    a_receiver_overtakes_its_giver("CLIENT TRACKING on", ">2 $10 invalidate * $3 new");
+}
+
+static void a_receiver_overtakes_its_giver_with_broadcasts(void **state)
+{
+    (void)state;
+    a_receiver_overtakes_its_giver("CLIENT TRACKING on BCAST", ALL_INVALIDATED " $3 new");
 }
 
 static bool is_of_shard_for_third(struct bench *network, const struct header *header)
 {
     return network->receiver == 3 && header->group != 0;
+}
+
+/* Only the directory tells node 3 of the transfer, and the invalidation must not wait for either shard. */
+static void the_directory_overtakes_both_shards(void **state)
+{
+    (void)state;
+    make_third_follow();
+    struct connection *cache = cache_behind_a_write("CLIENT TRACKING on");
+    bench->lose = is_of_shard_for_third;
+    send_to(writer, "SHARD.SPLIT shard-1");
+    await_new_owner_of_a();
+    hears(cache, INVALIDATED("a"));
+    bench->lose = NULL;
+}
+
+static void a_transfer_that_is_heard_in_order_invalidates_nothing(void **state)
+{
+    (void)state;
+    split_first();
+    pass(3000);
+    bench->word = directory_slot_owner(node_directory(node_at(3)), SLOT_OF_A);
+    uint32_t leader = node_group_leader(node_at(3), (uint32_t)bench->word); /* which executes each decision first */
+    struct connection *cache = connect_to(leader), *all = connect_to(leader);
+    ask(all, "HELLO 3;CLIENT TRACKING on BCAST", "*+OK");
+    ask(cache, "HELLO 3;CLIENT TRACKING on;GET a", "*+OK _");
+    send_to(writer, "SHARD.SPLIT shard-1");
+    await_new_owner_of_a();
+    pass(1000);
+    hears(cache, "");
+    hears(all, "");
+    ask(connect_to(1), "SET a new", "+OK");
+    pass(100);
+    hears(cache, INVALIDATED("a"));
+    hears(all, INVALIDATED("a"));
 }
 
 /* Node 3 gets the directory, but nothing of the parent, and nothing on a line to the heir. */
@@ -208,7 +294,7 @@ static void an_heir_is_born_while_it_has_a_stand_in(void **state)
     ask(cache, "READONLY;GET a", "+OK _");
     bench->lose = is_of_shard_for_third;
     ask(writer, "SET a new", "+OK");
-    send_to(writer, "SHARD.SPLIT shard-1");
+    give_birth_to_heir();
     const struct member *heir;
     for (int waits = 0; (heir = node_member_of(node_at(3), HEIR)) == NULL || heir->stand_in == NULL; waits++) {
         assert_true(waits < 100);
@@ -260,8 +346,6 @@ static void a_read_waits_for_a_transaction(void **state)
     ask(writer, "TX.COMMIT", "+OK");
     hears(cache, ">2 $10 invalidate ?1 $1 k $3 new");
 }
-
-#define INVALIDATED(key) ">2 $10 invalidate ?1 $1 " key
 
 static void reads_over_shards_invalidate_nothing(void **state)
 {
@@ -390,6 +474,11 @@ int main(void)
         TEST(an_heir_is_born_with_a_write_that_its_parent_has_not_told),
         TEST(an_heir_is_ahead_of_its_parent),
         TEST(a_line_to_an_heir_overtakes_the_line_to_its_parent),
+        TEST(a_copy_of_a_receiver_overtakes_the_copy_of_its_giver),
+        TEST(a_line_to_a_receiver_overtakes_the_line_to_its_giver),
+        TEST(a_receiver_overtakes_its_giver_with_broadcasts),
+        TEST(the_directory_overtakes_both_shards),
+        TEST(a_transfer_that_is_heard_in_order_invalidates_nothing),
         TEST(an_heir_is_born_while_it_has_a_stand_in),
         TEST(a_key_changes_its_group_while_it_is_read),
         TEST(a_read_waits_for_a_transaction),

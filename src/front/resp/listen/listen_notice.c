@@ -56,9 +56,8 @@ static void tell_in_order(struct front *front, struct span notices, struct conne
             listen_invalidate(front, notice_argument(&notice, 0), notice.op == NOTICE_WRITTEN ? asker : NULL);
             break;
         case NOTICE_FLUSHED:
-            if (notice_argument(&notice, 0).size == 4)
-                listen_invalidate_slots(front, load_u16(notice_argument(&notice, 0).data),
-                                        load_u16(notice_argument(&notice, 0).data + 2));
+            if (notice_argument(&notice, 0).size == SLOTS_NOTICE_SIZE)
+                listen_slots_moved(front, slots_notice_load(notice_argument(&notice, 0).data));
             else if (!flushed)
                 listen_invalidate_all(front);
             break;

@@ -3,12 +3,17 @@
 #define LOCKSTEP_FRONT_RESP_LISTEN_LISTEN_STATE_H
 
 #include "front/resp/core/front_internal.h"
+#include "service/directory/directory.h"
+#include "service/kv/transfer/slots_notice.h"
 
 struct listen_front {
     /* Of commands that are under way and make no notices (listen_unnoticed.h): */
     struct audience noted_keys;   /* those that they read, as long as they have not changed */
     struct noted_command **noted; /* by the place of the connection; NULL: it has none */
     uint32_t noted_count, noted_capacity;
+
+    /* By the number of a transfer: the slots that its giver has told to be given (listen_split.h). */
+    struct slots_notice given[DIRECTORY_TRANSFERS_MAX];
 };
 
 static inline struct listen_front *listen_of(const struct front *front)

@@ -169,6 +169,7 @@ void kv_transfer_adopt(struct kv_call *call)
         if (!rule_is_off(kv->spec, TRANSFER_TIME_FORGOTTEN))
             catch_up(kv, &words);
         transfer_pass_slice(kv, words.generation);
+        kv_notice_slots(kv, transfer->slice_first, transfer->slice_end);
         transfer->phase = SLICE_NONE;
         kv->removals.any = kv->index; /* a key that is absent here may have come and gone at the giver */
         kv_row_clear(kv, TRANSFER_STAGED);
