@@ -6,6 +6,7 @@
 #include "node/backup/node_backup.h"
 #include "node/node_balance.h"
 #include "node/node_repair.h"
+#include "node/node_service_log.h"
 #include "node/node_transfers.h"
 #include "node/remote/remote_marks.h"
 #include "node/shard/shard_leaders.h"
@@ -88,6 +89,12 @@ bool node_leaves_group(const struct node *node, uint32_t group)
 {
     struct roster roster;
     return node_roster(node, group, &roster) && roster_has(&roster, 1, SEAT_LEAVES);
+}
+
+const struct service_log *node_service_log(const struct node *node)
+{
+    (void)node;
+    return NULL;
 }
 
 uint64_t node_data_bytes(const struct node *node)
