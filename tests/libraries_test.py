@@ -59,8 +59,17 @@ class Libraries(unittest.TestCase):
 
     def tearDown(self):
         if self.shards:  # no prefix has got a shard of its own
-            shards = json.loads(output(PROGRAM, "shard", "list", "-o", "json", "-p", self.ports[0]))
-            self.assertEqual(len(shards), self.shards)
+            self.assertEqual(len(self.shard_list()), self.shards)
+
+    def shard_list(self):
+        return json.loads(output(PROGRAM, "shard", "list", "-o", "json", "-p", self.ports[0]))
+
+    def assert_crossed(self, *prefixes):
+        """With shards, scripts or transactions on the keys of each prefix have really spanned several."""
+        if self.shards:
+            counted = {entry["prefix"] for node in self.cluster.nodes
+                       for entry in node.status().get("crossing_prefixes", [])}
+            self.assertLessEqual(set(prefixes), counted)
 
     def setUp(self):
         self.ports = self.cluster.ports
@@ -143,14 +152,21 @@ class Libraries(unittest.TestCase):
                 self.assertEqual([limiter.hit(limit, user) for limiter in limiters], [True, True, False])
             self.assertEqual(stores[1].reset(), len(users))
             self.assertEqual(self.clients[2].keys(), ["other"])
+        self.assert_crossed("LIMITS:")
 
     def test_django_cacheops(self):
         self.assertEqual(output(sys.executable, WORK / "model_cache.py", self.ports[1]).splitlines(),
                          ["2 2 2 2 2 2", "2 2 2 2 2 2", "10 21 2 2 2 10"])
+        if self.shards:  # Its keys have no common prefix.
+            with redis.Redis("127.0.0.1", self.ports[0]) as client:
+                slots = [redis.crc.key_slot(key) for key in client.keys("q:*") + client.keys("conj:*")]
+            self.assertGreater(sum(any(shard["first_slot"] <= slot <= shard["last_slot"] for slot in slots)
+                                   for shard in self.shard_list()), 3)
 
     def test_symfonys_cache_with_tags(self):
         self.assertEqual(output("php", WORK / "tagged_cache.php", *self.ports).splitlines(),
                          [" ".join(map(str, range(12))), "1 5 7 11", "1 7 11", ""])
+        self.assert_crossed("app:")
 
     def test_hiredis(self):
         program = WORK / "hiredis_client"
@@ -186,6 +202,7 @@ class Libraries(unittest.TestCase):
             leader.kill()
             leader.start()
             self.cluster.wait_whole("afterwards")
+        self.assert_crossed("bull:mail:", "bull:video:", "bull:orders:")
 
 
 if __name__ == "__main__":
