@@ -271,8 +271,8 @@ def compare_sequences(ports, seeds, only, shards, unsharded):
     names = only or [name for name in [*FAMILIES, *WAYS, *OWN_WAYS * unsharded] if has_family(pair.server, name)]
     failures = 0
     for seed in seeds:
-        again = f"--seed {seed} --sequences 1 --only {' '.join(names)}"
-        again += f" --shards {shards}" * (shards > 0) + " --unsharded" * unsharded
+        again = f"--seed {seed} --sequences 1" + f" --shards {shards}" * (shards > 0) + " --unsharded" * unsharded
+        again += f" --only {' '.join(only or [])}"
         sequence = draw_sequence(seed, names)
         try:
             difference = pair.run(sequence)

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # test: long
+# test: long --shards 12 --unsharded --sequences 60
 # test: long --newer redis --sequences 150
 # test: long --newer valkey --sequences 150
 """Compares lockstep with a real redis-server, answer by answer.

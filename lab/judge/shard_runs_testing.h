@@ -21,6 +21,7 @@ struct variation {
     bool scrubs;            /* the members compare their data all the time (lab/world/world_scrub.h) */
     bool skews;             /* the nodes' clocks are seconds apart */
     bool lingers;           /* all disks often stall just when a slice has been closed */
+    bool undeclared;        /* scripts use keys of any shard that they have not declared */
 };
 #define ONLY(kind) (1u << TASK_##kind)
 enum { ONLY_TRANSACTIONS = 1 << TASK_KINDS, ONLY_TASKS = ONLY_TRANSACTIONS - 1 };
@@ -153,6 +154,7 @@ static struct world_result run_seed(unsigned long long seed, const struct variat
     sites.random = world_dice(seed, KEY_OUTSIDE, 1, 0);
     bool brisk = variation->only == ONLY_TASKS; /* else tasks of many steps would queue for seconds */
     shards_clients_begin(brisk ? 150 : variation->only != 0 ? 60 : 100u << draw(3));
+    clients.undeclared = variation->undeclared;
     if (variation->only != 0) {
         tasks.kinds = variation->only & ONLY_TASKS;
         tasks.one_in = 1;

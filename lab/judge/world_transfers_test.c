@@ -7,9 +7,11 @@
  *
  * `world_transfers_test FIRST LAST` runs those seeds. */
 #include "lab/judge/shard_runs_testing.h"
+#include "lab/world/sites/batons.h"
 #include "lab/world/sites/reshaping.h"
 #include "lab/world/world_moments.h"
 #include "service/kv/transfer/transfer_rules.h"
+#include "service/kv/tx/tx_ablation.h"
 
 enum { NUMBERS_OF_GROUPS = 256, CARGO_ONE_IN = 60 };
 
@@ -30,6 +32,8 @@ enum { NUMBERS_OF_GROUPS = 256, CARGO_ONE_IN = 60 };
     X(DROPPED, "runs dropped a shard")                                                                                 \
     X(SUCCESSION, "times a shard's members changed during its transfer")                                               \
     X(CARGO, "times large values were whole in another shard")                                                         \
+    X(UNDECLARED, "transactions over several shards had a script with undeclared keys")                                \
+    X(BATON, "times LMOVE, SMOVE or RENAME passed a baton to another shard")                                           \
     X(HIT_COPYING, "faults struck a giver that had opened a slice")                                                    \
     X(HIT_CLOSED, "that had closed one")                                                                               \
     X(HIT_DECIDED, "that had decided")                                                                                 \
@@ -281,6 +285,8 @@ static bool tell_sights(void)
 #define TRANSFER_SIGHT_TEXT(name, text) text,
     static const char *const texts[] = {TRANSFER_SIGHTS(TRANSFER_SIGHT_TEXT)};
     bool all = shards_tell_sights();
+    saw[SAW_UNDECLARED] = undeclared_commits;
+    saw[SAW_BATON] = baton_passes;
     for (uint32_t i = 0; i < SAW_COUNT; i++) {
         print_message("%9llu %s\n", (unsigned long long)saw[i], texts[i]);
         all &= saw[i] > 0;
@@ -288,13 +294,15 @@ static bool tell_sights(void)
     return all;
 }
 
-/* The period is odd, so that each variation meets both protocols and all sizes. */
+/* The periods are odd, so that each variation meets both protocols and all sizes. */
 static struct variation variation_of(unsigned long long seed)
 {
     static const struct variation variations[13] = {[1] = {.only = ONLY_TASKS},  [3] = {.scrubs = true},
                                                     [5] = {.leases = true},      [7] = {.stall_ns = 3 * NS_PER_S},
                                                     [9] = {.lingers = true},     [11] = {.uneven = true, .skews = true}};
-    return variations[seed % 13];
+    struct variation variation = variations[seed % 13];
+    variation.undeclared = seed % 5 < 3;
+    return variation;
 }
 
 static void histories_are_strictly_serializable(void **state)
@@ -311,6 +319,17 @@ static void histories_are_strictly_serializable(void **state)
     assert_true(all_has_happened || (has_seeds && last_seed - first_seed + 1 < SEEDS_FOR_ALL_SIGHTS));
 }
 
+/* A script that its node drives is paused and resumed, and keeps addresses meanwhile. */
+static void a_seed_gives_the_same_events_again(void **state)
+{
+    const struct variation variation = {.undeclared = true};
+    uint64_t commits = undeclared_commits;
+    (void)state;
+    struct world_result first = run_seed(first_seed, &variation);
+    assert_true(undeclared_commits > commits || has_seeds);
+    assert_int_equal(run_seed(first_seed, &variation).hash, first.hash);
+}
+
 static void each_rule_is_needed(void **state)
 {
     static const struct variation variations[] = {
@@ -324,6 +343,9 @@ static void each_rule_is_needed(void **state)
         {TRANSFER_LOCKS_FORGOTTEN, "HELD", .only = ONLY(HOLD)},
         {TRANSFER_TIME_FORGOTTEN, "RISE", .only = ONLY(LOCK), .skews = true},
         {TRANSFER_HOLD_UNSETTLED, "COVER ATOMIC", .only = ONLY(SCAN) | ONLY(FLUSH)},
+        {SCRIPT_READS_UNLOCKED, "SERIAL", .only = ONLY_TRANSACTIONS, .undeclared = true},
+        {SCRIPT_CALLS_WAIT, "CALM", .only = ONLY(BUNDLE), .undeclared = true},
+        {TX_READERS_PASS, "BATON", .only = ONLY(JOB), .uneven = true, .undeclared = true},
     };
     (void)state;
     for (const struct variation *at = variations; at < variations + sizeof variations / sizeof *at; at++)
@@ -341,6 +363,7 @@ int main(int argc, char **argv)
         cmocka_set_skip_filter("each_rule_is_needed");
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(histories_are_strictly_serializable),
+        cmocka_unit_test(a_seed_gives_the_same_events_again),
         cmocka_unit_test(each_rule_is_needed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

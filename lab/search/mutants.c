@@ -44,7 +44,7 @@ static const char *const other_rules[] = {KV_RULES,      KV_SHARD_RULES, FRONT_S
                                           STORAGE_RULES, READS_RULES,    PBFT_RULES,        SYNCHRONY_VIEW_RULES,
                                           MIRROR_RULES,  LEASE_RULES,    CONSISTENCY_RULES, NAMES_RULES,
                                           BROKER_RULES,  TX_RULES,       LOCK_GUARD_UNCHECKED,
-                                          SETTINGS_NEWCOMER_DECIDES};
+                                          SETTINGS_NEWCOMER_DECIDES, DRIVEN_RULES};
 
 bool mutant_is(const struct mutant *mutant, const char *name)
 {

@@ -2,6 +2,12 @@
  * simple commands. */
 #include "lab/mix/feature.h"
 
+/* Below the newest level a script must declare its keys. */
+static void start(struct mix *mix)
+{
+    clients.undeclared = !mix_has(mix, FEATURE_upgrade) && mix_setting(mix, FEATURE_transactions, 2) == 0;
+}
+
 static bool has_occurred(const struct mix *mix)
 {
     (void)mix;
@@ -12,4 +18,5 @@ const struct feature transactions_feature = {.name = "transactions",
                                              .evidence = "a transaction over several slots committed",
                                              .percent = 70,
                                              .lasts = true,
+                                             .start = start,
                                              .has_occurred = has_occurred};

@@ -22,6 +22,7 @@ struct deed {
     enum record_outcome outcome;
     bool invoked;
     bool doomed;         /* a request of it was refused */
+    bool undeclared;     /* one of its scripts uses a key that it has not declared */
     struct deed *before; /* in its pipeline */
     uint32_t operation;  /* in the record */
     uint32_t watches;    /* so many of its first touches are reads between WATCH and MULTI */

@@ -110,7 +110,10 @@ static void say_key(struct program *program, uint32_t key)
 static void say_touch(struct program *program, enum shape shape, const struct touch *touch)
 {
     bool list = key_is_list(touch->key);
-    say(program, shape, shape == SHAPE_ONE, touch->appended ? list ? "RPUSH" : "APPEND" : list ? "LRANGE" : "GET");
+    bool in_script = clients.undeclared && draw(6) == 0;
+    program->deed->undeclared |= in_script;
+    say(program, shape, shape == SHAPE_ONE, in_script ? IN_A_SCRIPT : "");
+    say_more(program, "%s", touch->appended ? list ? "RPUSH" : "APPEND" : list ? "LRANGE" : "GET");
     say_key(program, touch->key);
     if (touch->appended != 0)
         say_more(program, " %u,", touch->appended);
@@ -118,15 +121,33 @@ static void say_touch(struct program *program, enum shape shape, const struct to
         say_more(program, " 0 -1");
 }
 
-/* One of a single group declares only its first key. */
-static void say_script(struct program *program, uint32_t group)
+/* A script that raises an error keeps its writes, and tells nothing of its reads. `pcall` must not catch an abort. */
+static void say_source(struct program *program, struct touch *first, uint32_t count, bool is_alone)
 {
-    uint32_t count = 1 + draw(3), declared = group < GROUPS ? 1 : count;
-    const struct touch *first = &program->deed->touches[program->deed->count];
+    uint32_t drawn = clients.undeclared ? draw(4) : 0;
+    if (drawn == 3 && is_alone) {
+        say(program, SHAPE_STATUS, 0, "EVAL");
+        say_more(program, " \"(function() %s end)() error('halfway')\"", script);
+        latest(program)->raises = true;
+        for (struct touch *touch = first; touch < first + count; touch++)
+            touch->undone = touch->appended == 0;
+        return;
+    }
+    say(program, SHAPE_EACH, count, "EVAL");
+    say_more(program, drawn == 2 ? " \"return (select(2, pcall(function() %s end)))\"" : " \"%s\"", script);
+}
+
+/* One of a single group declares only its first key. Keys come in any order, so scripts meet in opposite ones. */
+static void say_script(struct program *program, uint32_t group, bool is_alone)
+{
+    uint32_t count = clients.undeclared && is_alone ? 2 + draw(3) : 1 + draw(3);
+    uint32_t declared = clients.undeclared ? draw(count + 1) : group < GROUPS ? 1 : count;
+    struct touch *first = &program->deed->touches[program->deed->count];
     for (uint32_t i = 0; i < count; i++)
         (void)touch_any(program->deed, group);
-    say(program, SHAPE_EACH, count, "EVAL");
-    say_more(program, " \"%s\" %u", script, declared);
+    program->deed->undeclared |= declared < count;
+    say_source(program, first, count, is_alone);
+    say_more(program, " %u", declared);
     for (uint32_t i = 0; i < declared; i++)
         say_key(program, first[i].key);
     for (uint32_t i = 0; i < count; i++) {
@@ -181,7 +202,7 @@ static void say_level(struct program *program, uint32_t depth)
         if (depth < 3 && draw(4) == 0)
             say_level(program, depth + 1);
         else if (draw(8) == 0)
-            say_script(program, GROUPS);
+            say_script(program, GROUPS, false);
         else
             say_touch(program, SHAPE_ONE, touch_any(deed, GROUPS));
     }
@@ -225,6 +246,8 @@ static void say_deed(struct program *program, uint32_t group)
     program->deed = deed_create(program->deed);
     if (clients.read_across && group == GROUPS && draw(4) == 0)
         say_mget(program);
+    else if (clients.undeclared && draw(2) == 0)
+        say_script(program, group, true);
     else if (drawn < 10)
         say_maybe_futile(program, group);
     else if (drawn < (group < GROUPS ? 70 : 35))
@@ -232,7 +255,7 @@ static void say_deed(struct program *program, uint32_t group)
     else if (drawn < 62 || (group < GROUPS && drawn < 85))
         say_multi(program, group);
     else if (drawn < 72 || (group < GROUPS && drawn < 95))
-        say_script(program, group);
+        say_script(program, group, true);
     else if (drawn < 96 || !program->may_wait)
         say_level(program, 0);
     else
@@ -334,6 +357,8 @@ bool has_had_no_effect(struct span error)
 {
     static const char *const codes[] = {"-ABORTED ",    "-DEADLOCK ",  "-TRYAGAIN ", "-CLUSTERDOWN ",
                                         "-CROSSGROUP ", "-EXECABORT ", "-MISCONF ",  "-MOVED ", "-LOADING "};
+    if (clients.undeclared && says(error, "-CROSSGROUP "))
+        return false;
     for (size_t i = 0; i < sizeof codes / sizeof codes[0]; i++)
         if (says(error, codes[i]))
             return true;
@@ -381,14 +406,15 @@ static bool request_hear(const struct request *request, struct span value, const
     int64_t now_ns = line->site->process->world->now_ns;
     if (request->shape == SHAPE_ANY)
         return true;
-    if (value.data[0] == '-')
+    bool has_raised = request->raises && says(value, "halfway");
+    if (value.data[0] == '-' && !has_raised)
         return hear_error(request, value, now_ns);
     if (request->last && is_null(value) && (request->shape == SHAPE_EACH || deed->touches[0].appended != 0)) {
         sights[SIGHT_NULL]++;
         deed_end(deed, RECORD_FAIL, now_ns);
         return true;
     }
-    bool fits = request->count > 0 || value.data[0] == '+';
+    bool fits = request->raises ? has_raised : request->count > 0 || value.data[0] == '+';
     struct span values = request->shape == SHAPE_EACH ? resp_elements(value) : value;
     for (uint32_t i = 0; i < request->count; i++)
         fits &= touch_hear(&deed->touches[request->first + i], resp_next(&values));

@@ -11,6 +11,9 @@ enum { GROUPS = 3, SLOTS_MAX = 4 * GROUPS, APPENDS_A_KEY = 12, REQUESTS_MAX = 64
 
 extern const char *prefixes[GROUPS];
 
+/* The words before a command that have a script call it. The script declares no key. */
+#define IN_A_SCRIPT "EVAL \"return redis.pcall(unpack(ARGV))\" 0 "
+
 enum shape {
     SHAPE_ANY,    /* the answer is not looked at */
     SHAPE_STATUS, /* OK or QUEUED */
@@ -25,6 +28,7 @@ struct request {
     struct deed *deed;
     uint32_t first, count; /* of its touches */
     bool last;             /* its answer tells what has become of the deed */
+    bool raises;           /* a script that ends with an error of its own, and so commits */
 };
 
 struct program {
@@ -44,6 +48,7 @@ extern struct clients_state {
     uint32_t wanted, wanted_slot;           /* by somebody who waits at a queue; 0: nothing */
     int64_t spanning_ns;                    /* when a deed over several groups last committed */
     bool read_across;                       /* MGET may name keys of all groups */
+    bool undeclared;                        /* scripts use keys of any shard that they have not declared */
     bool spreads;                           /* later keys have other hash tags, and so are in many shards */
     uint32_t whole_one_in;                  /* programs ends with a command for all groups */
     bool may_lack_memory;                   /* their nodes may answer with -OOM */
@@ -105,6 +110,7 @@ void program_send(struct program *program, struct line *line, int64_t now_ns);
 bool says(struct span value, const char *words);
 /* Numbers end with a comma, in strings and in lists. False: it is no answer to that. */
 bool touch_hear(struct touch *touch, struct span value);
+/* With clients.undeclared, -CROSSGROUP is no such error: it must not be answered at all. */
 bool has_had_no_effect(struct span error);
 void program_hear(struct program *program, struct line *line);
 

@@ -6,6 +6,8 @@
 
 /* ---- what has happened ---- */
 
+uint64_t undeclared_commits;
+
 /* The shard that has all keys of the deed, or UINT32_MAX if they are in several. */
 static uint32_t shard_of_deed(const struct node *node, const struct deed *deed, bool *remote)
 {
@@ -29,6 +31,7 @@ static void see_commit(const struct node *node, const struct program *program, c
     seen[SEEN_MULTI] += spans && is_multi;
     seen[SEEN_WATCH] += spans && is_multi && deed->watches > 0;
     seen[SEEN_SCRIPT] += spans && strncmp(request->text, "EVAL", 4) == 0;
+    undeclared_commits += spans && deed->undeclared;
     seen[SEEN_OPEN] += spans && strcmp(request->text, "TX.COMMIT") == 0;
     seen[SEEN_PIPELINE] += program->pipelined && deed->before != NULL && deed->before->outcome == RECORD_OK &&
                            shard_of_deed(node, deed->before, &remote) != shard;
@@ -75,7 +78,7 @@ static void go_on(struct world *world, struct line *line, struct program *progra
     program->next_ns = world->now_ns + draw(think_ms_max) * NS_PER_MS;
     if (tasks.kinds != 0 && draw(tasks.one_in) == 0)
         task_draw(line);
-    else if (clients.simple || draw(3) == 0)
+    else if (clients.simple || draw(clients.undeclared ? 12 : 3) == 0)
         draw_batch(line, program);
     else
         program_draw(program);

@@ -10,4 +10,7 @@
 void shards_clients_begin(uint32_t think_ms);
 void shards_serve(struct world *world, struct line *line);
 
+/* Deeds over several shards that have committed with a script that did not declare all its keys, in all runs. */
+extern uint64_t undeclared_commits;
+
 #endif

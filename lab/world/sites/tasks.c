@@ -3,6 +3,8 @@
 
 #include <stdarg.h>
 
+#include "lab/world/sites/batons.h"
+
 struct tasks_state tasks;
 
 uint64_t seen[SEEN_COUNT];
@@ -45,7 +47,7 @@ void task_say(struct task *task, void (*hear)(struct task *, struct span), const
     line_say(task->line, "%s", task->text);
 }
 
-static void task_fail(const struct task *task, const char *property, struct span reply)
+void task_fail(const struct task *task, const char *property, struct span reply)
 {
     char request[64], text[96];
     snprintf(request, sizeof request, "%.*s", (int)sizeof request - 1, task->text);
@@ -91,11 +93,15 @@ static void hear_once(struct task *task, struct span reply)
 static void begin_once(struct task *task)
 {
     static const char sum[] = "return redis.call('INCR', KEYS[1]) + redis.call('INCR', KEYS[2])";
+    static const char undeclared_sum[] =
+        "local n = ARGV[#ARGV] return redis.call('INCR', 'too' .. n) + redis.call('INCR', 'once' .. n)";
     uint32_t n = task->number = old_or_new(&tasks.token_count);
     if (n % 3 == 0)
         task_say(task, hear_once, "ONCE t%u INCR once%u\n", n, n);
     else if (n % 3 == 1)
         task_say(task, hear_once, "MULTI\nINCR once%u\nINCR too%u\nONCE t%u EXEC\n", n, n, n);
+    else if (clients.undeclared)
+        task_say(task, hear_once, "ONCE t%u EVAL \"%s\" %u once%u %u\n", n, undeclared_sum, n % 2, n, n);
     else
         task_say(task, hear_once, "ONCE t%u EVAL \"%s\" 2 once%u too%u\n", n, sum, n, n);
 }
@@ -169,6 +175,18 @@ static void hear_bundle(struct task *task, struct span reply)
     seen[SEEN_BUNDLE] += task_owner(task, "{a}v", 0) != task_owner(task, "{b}v", 0);
 }
 
+/* The script takes the keys one by one, from either end. */
+static void say_bundle_script(struct task *task, uint32_t n)
+{
+    static const char each[] = "local r = {} for tag in ARGV[1]:gmatch('.') do "
+                               "r[#r + 1] = redis.call(ARGV[2], '{' .. tag .. '}v0', unpack(ARGV, 3)) end return r";
+    const char *tags = draw(2) == 0 ? "abcde" : "edcba";
+    if (draw(2) == 0)
+        task_say(task, hear_bundle, "EVAL \"%s\" 0 %s GETSET %u\n", each, tags, n);
+    else
+        task_say(task, hear_bundle, "EVAL \"%s\" 0 %s %s\n", each, tags, draw(4) == 0 ? "GETDEL" : "GET");
+}
+
 static void begin_bundle(struct task *task)
 {
     static const char *const others[] = {"DEL", "MGET", "MGET", "EXISTS"};
@@ -177,7 +195,9 @@ static void begin_bundle(struct task *task)
     if (*place != NULL && (*place)->hear == hear_bundle)
         return;
     *place = task;
-    if (draw(3) == 0)
+    if (clients.undeclared && draw(2) == 0)
+        say_bundle_script(task, n);
+    else if (draw(3) == 0)
         task_say(task, hear_bundle, "MSET {a}v0 %u {b}v0 %u {c}v0 %u {d}v0 %u {e}v0 %u\n", n, n, n, n, n);
     else if (draw(8) == 0)
         task_say(task, hear_bundle, "RPUSH s%u 0\nSORT s%u GET {a}v* GET {b}v* GET {c}v* GET {d}v* GET {e}v*\n", n, n);
@@ -238,7 +258,7 @@ static void hear_keys(struct task *task, struct span reply)
 
 static void hear_size(struct task *task, struct span reply)
 {
-    bool in_multi = reply.data[0] == '*';
+    bool in_multi = reply.data[0] == '*'; /* or in a script */
     uint64_t size = number_in(in_multi ? resp_elements(reply) : reply);
     if (size < task->floor || size > tasks.marks_asked)
         task_fail(task, "COVER", reply);
@@ -250,14 +270,19 @@ static void hear_size(struct task *task, struct span reply)
 
 static void begin_scan(struct task *task)
 {
+    static const char count_by_scan[] = "local n, r = 0, {'0'} repeat r = redis.call('SCAN', r[1], 'COUNT', 30) "
+                                        "n = n + #r[2] until r[1] == '0' return {n}";
     uint32_t drawn = draw(5), n = task->number = tasks.marks_asked;
+    bool in_script = clients.undeclared && draw(3) == 0;
     task->floor = tasks.marks_stored;
     task->owner = task_directory(task)->count;
     if (n < MARKS_MAX && (drawn < 2 || tasks.marks_stored < 4 * MARKS_AT_ONCE)) {
         tasks.marks_asked += MARKS_AT_ONCE;
         task_say(task, hear_marked, "SELECT 2\nMSET m%u x m%u x m%u x\nSELECT 0\n", n, n + 1, n + 2);
     } else if (drawn == 2) {
-        task_say(task, hear_keys, "SELECT 2\nKEYS *\nSELECT 0\n");
+        task_say(task, hear_keys, "SELECT 2\n%sKEYS *\nSELECT 0\n", in_script ? IN_A_SCRIPT : "");
+    } else if (in_script) {
+        task_say(task, hear_size, "SELECT 2\nEVAL \"%s\" 0\nSELECT 0\n", count_by_scan);
     } else if (drawn == 3) {
         task_say(task, hear_size, "SELECT 2\n%s\nSELECT 0\n", draw(4) == 0 ? "MULTI\nDBSIZE\nEXEC" : "DBSIZE");
     } else {
@@ -392,6 +417,7 @@ void tasks_begin(void)
     tasks.kinds |= draw(1 << TASK_KINDS);
     tasks.kinds |= 1u << draw(TASK_KINDS);
     tasks.one_in = 2;
+    batons_begin();
 }
 
 bool task_wakes_somebody(struct line *line)
@@ -418,7 +444,12 @@ void task_draw(struct line *line)
         kind = draw(TASK_KINDS);
     while ((tasks.kinds >> kind & 1) == 0 || (kind == TASK_FLUSH && draw(4) != 0));
     *task_of(line) = (struct task){.line = line};
-    begins[kind](task_of(line));
+    (kind == TASK_JOB && clients.undeclared && draw(3) != 0 ? batons_draw : begins[kind])(task_of(line));
+}
+
+static bool is_failure(struct span reply)
+{
+    return reply.data[0] == '-' && !says(reply, BATON_IS_ELSEWHERE);
 }
 
 /* False if the error may have had an effect. */
@@ -450,7 +481,7 @@ static bool task_hear_errors(struct task *task, struct span replies)
     while (replies.size > 0) {
         struct span reply = resp_next(&replies);
         /* A refused SELECT explains a missing database for the rest of the request, even behind other errors. */
-        if (reply.data[0] == '-' && !(lacks_database && says(reply, "-ERR no database is selected")))
+        if (is_failure(reply) && !(lacks_database && says(reply, "-ERR no database is selected")))
             is_certain = task_hear_error(task, reply);
     }
     return is_certain;
@@ -469,7 +500,7 @@ bool task_goes_on(struct line *line)
             return task_waits(task);
         struct span reply = resp_next(&rest);
         heeded = i == task->heeded ? reply : heeded;
-        failed |= reply.data[0] == '-';
+        failed |= is_failure(reply);
     }
     size_t size = line->received.size - rest.size;
     task->hear = NULL;

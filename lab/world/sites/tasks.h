@@ -5,7 +5,8 @@
  *     RISE    a lock's token is higher than all that were returned before it was asked for
  *     FENCE   writes under GUARD take effect in the order of their tokens
  *     HELD    a lock that is never released is granted once
- *     ATOMIC  MSET, DEL, MGET, EXISTS and SORT treat their keys at one instant, and MULTI a whole database
+ *     ATOMIC  MSET, DEL, MGET, EXISTS and SORT treat their keys at one instant, and so do scripts;
+ *             MULTI and scripts also a whole database
  *     COVER   SCAN, KEYS, DBSIZE and FLUSHDB miss no key, and KEYS and DBSIZE count none twice
  *     QUEUE   an element goes to one client, and is lost only with a reply
  *     CALM    without faults no request gets an error
@@ -27,7 +28,7 @@ enum task_kind {
     TASK_BUNDLE,
     TASK_SCAN,
     TASK_FLUSH,
-    TASK_JOB,
+    TASK_JOB, /* with clients.undeclared, also those of batons.h */
     TASK_SLEEP,
     TASK_KINDS
 };
@@ -100,6 +101,8 @@ extern uint64_t seen[SEEN_COUNT];
 /* Sends commands that end with a line feed each. `hear` gets the reply to the last one that is no SELECT. */
 __attribute__((format(printf, 3, 4))) void task_say(struct task *task, void (*hear)(struct task *, struct span),
                                                     const char *format, ...);
+/* Ends the run, since that reply breaks the property. */
+void task_fail(const struct task *task, const char *property, struct span reply);
 /* The digits that end a value; 0 for null. */
 uint64_t number_in(struct span value);
 /* At the end. `left` elements are still in the queues. */

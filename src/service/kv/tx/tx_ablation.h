@@ -11,6 +11,11 @@
 #define TX_READERS_PASS "tx:readers-pass"           /* they do not wait for a prepared key */
 #define TX_FOLLOWERS_PASS "tx:followers-pass"       /* what is behind a deferred command is executed */
 
+/* Of driven scripts (tx_driven.h), which need shards. */
+#define SCRIPT_READS_UNLOCKED "script:reads-not-locked" /* a call locks only the keys that it changes */
+#define SCRIPT_CALLS_WAIT "script:calls-wait"           /* it waits for keys, although it takes them in any order */
+#define DRIVEN_RULES SCRIPT_READS_UNLOCKED, SCRIPT_CALLS_WAIT
+
 /* Those that the workload can miss. */
 #define TX_RULES TX_DECISION_NOT_KEPT, TX_NO_FENCE, TX_READERS_PASS
 

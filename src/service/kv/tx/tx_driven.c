@@ -6,6 +6,7 @@
 #include "service/kv/kv_answer.h"
 #include "service/kv/kv_exec.h"
 #include "service/kv/shard/kv_shard.h"
+#include "service/kv/tx/tx_ablation.h"
 #include "service/kv/tx/tx_internal.h"
 
 static const char TIMES[] = "tx times";
@@ -178,7 +179,8 @@ bool driven_run(struct kv_call *call, const struct tx_step *step, struct tx_part
 bool driven_yields(const struct kv *kv, const struct tx_step *step)
 {
     struct tx_part holder;
-    if ((step->manner & TX_DRIVEN_LOCKS) != 0 || (step->head.flags & TX_HOLDS) == 0)
+    if ((step->manner & TX_DRIVEN_LOCKS) != 0 || (step->head.flags & TX_HOLDS) == 0 ||
+        rule_is_off(kv->spec, SCRIPT_CALLS_WAIT))
         return false;
     if (kv->tx.hindrance.kind != HINDERED_KEY)
         return kv->tx.hindrance.kind == HINDERED_ANY || kv->tx.hindrance.kind == HINDERED_BEHIND;

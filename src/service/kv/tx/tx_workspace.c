@@ -9,6 +9,7 @@
 #include "service/kv/kv_answer.h"
 #include "service/kv/kv_exec.h"
 #include "service/kv/kv_meter.h"
+#include "service/kv/tx/tx_ablation.h"
 #include "service/kv/tx/tx_driven.h"
 #include "service/kv/tx/tx_excerpt.h"
 #include "service/kv/tx/tx_loan.h"
@@ -480,7 +481,7 @@ static void keep(struct kv *kv, struct tx_part *part, struct span notices, struc
         if (tx_is_guest(kv, spot.key))
             continue;
         spot.db = exclusive_place(kv, spot.db);
-        if (!at_once)
+        if (!at_once && !(part->driven && rule_is_off(kv->spec, SCRIPT_READS_UNLOCKED) && !has_changed(&spot, touched)))
             part_lock(kv, part, spot.key);
         if (has_changed(&spot, touched) && at_once)
             install(kv, &spot, telling);
