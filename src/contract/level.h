@@ -21,7 +21,7 @@
  *  10   shards; incremental checkpoints; scrubbing; read replicas, consistency levels and leased reads
  *  11   the cluster's settings and the failures that it shall survive are stored once; each service has a reserve of
  *       memory; large work goes in steps; MQTT sessions have owners; routes pass on whatever a function returns;
- *       keys move between running shards by transfers
+ *       keys move between running shards by transfers; scripts may use the keys of any shards
  *
  * A directory that holds anything above level 1 says so in its identity, which an older build refuses. */
 #ifndef LOCKSTEP_CONTRACT_LEVEL_H
@@ -57,6 +57,9 @@ enum {
     LEVEL_WAITERS_ROOM = 11,       /* a blocked client gets any reply within its limit */
     LEVEL_SUBSCRIPTIONS_GROW = 11, /* a subscription does not wait for a grant of memory */
     LEVEL_SCRIPT_ADDRESSES = 11,   /* a script from a gateway carries its client's address */
+    LEVEL_REPAIR = 11,             /* a shard that has lost its majority gets a new instance */
+    LEVEL_DRIVEN_SCRIPTS = 11,     /* a script that needs several shards is left to its front */
+    LEVEL_LOOKOUTS = 11,           /* a new element wakes one of the clients that wait over several shards */
     LEVEL_NEWEST = 11,
 };
 

@@ -15,8 +15,6 @@
 
 #include "node/node_members.h"
 
-enum { LEVEL_REPAIR = 11 };
-
 /* ---- the record ---- */
 
 struct repair_record {

@@ -269,14 +269,14 @@ void read_round(struct coordinator *coordinator);
 /* JOIN_NOT: the command cannot be executed key by key. */
 enum join cut_join_of(const struct command *command);
 /* The arguments that each piece repeats, and those of which each takes the next. */
-struct cutting {
+struct uncut {
     const struct command *command;
     struct span options, keys, ids;
     uint32_t option_count;
 };
-struct cutting cut_begin(const struct command *command);
+struct uncut cut_begin(const struct command *command);
 /* Appends, as one argument, the piece for the next key. False: the heap is full. */
-bool cut_piece(struct cutting *cutting, struct buffer *out);
+bool cut_piece(struct uncut *uncut, struct buffer *out);
 /* The first answer to a piece that is an error, or nothing. */
 struct span cut_first_error(struct coordinator *coordinator);
 /* The party's next answer that has not been taken. */

@@ -4,28 +4,28 @@
 #include "front/resp/tx/coordinator.h"
 
 /* Without keys if the command is malformed. */
-static struct cutting cut_streams(const struct command *command)
+static struct uncut cut_streams(const struct command *command)
 {
-    struct cutting cutting = {.command = command};
+    struct uncut uncut = {.command = command};
     struct command_keys keys = command_keys_of(command_of_service(command->op), command);
     struct span key;
     if (!command_keys_next(&keys, &key))
-        return cutting;
+        return uncut;
     const uint8_t *first = key.data - ARGUMENT_HEADER_SIZE;
-    cutting.options = span_of(command->arguments.data, (size_t)(first - command->arguments.data));
-    cutting.option_count = keys.place - 1;
+    uncut.options = span_of(command->arguments.data, (size_t)(first - command->arguments.data));
+    uncut.option_count = keys.place - 1;
     do
-        cutting.ids = keys.rest;
+        uncut.ids = keys.rest;
     while (command_keys_next(&keys, &key));
-    cutting.keys = span_of(first, (size_t)(cutting.ids.data - first));
-    return cutting;
+    uncut.keys = span_of(first, (size_t)(uncut.ids.data - first));
+    return uncut;
 }
 
-struct cutting cut_begin(const struct command *command)
+struct uncut cut_begin(const struct command *command)
 {
     if (command->op == OP_XREAD || command->op == OP_XREADGROUP)
         return cut_streams(command);
-    return (struct cutting){.command = command, .keys = command->arguments};
+    return (struct uncut){.command = command, .keys = command->arguments};
 }
 
 enum join cut_join_of(const struct command *command)
@@ -48,16 +48,16 @@ enum join cut_join_of(const struct command *command)
     }
 }
 
-bool cut_piece(struct cutting *cutting, struct buffer *out)
+bool cut_piece(struct uncut *uncut, struct buffer *out)
 {
-    const struct command *command = cutting->command;
+    const struct command *command = uncut->command;
     struct span second = {0}, key = {0};
-    (void)argument_next(&cutting->keys, &key);
-    bool has_second = argument_next(command->op == OP_MSET ? &cutting->keys : &cutting->ids, &second);
+    (void)argument_next(&uncut->keys, &key);
+    bool has_second = argument_next(command->op == OP_MSET ? &uncut->keys : &uncut->ids, &second);
     if (buffer_grow(out, ARGUMENT_HEADER_SIZE) == NULL)
         return false;
-    size_t at = command_begin(out, command->op, command->flags, cutting->option_count + 1 + has_second);
-    if (at == SIZE_MAX || !buffer_append(out, cutting->options.data, cutting->options.size) ||
+    size_t at = command_begin(out, command->op, command->flags, uncut->option_count + 1 + has_second);
+    if (at == SIZE_MAX || !buffer_append(out, uncut->options.data, uncut->options.size) ||
         !command_argument(out, key) || (has_second && !command_argument(out, second)))
         return false;
     command_end(out, at);

@@ -258,11 +258,11 @@ bool plan_add_route(struct coordinator *coordinator, struct party *party, enum j
 static bool deal_pieces(struct coordinator *coordinator, const struct command *command, enum join join)
 {
     uint32_t first = coordinator->route_count;
-    for (struct cutting cutting = cut_begin(command); cutting.keys.size > 0;) {
-        struct span from_key = cutting.keys, key = {0};
+    for (struct uncut uncut = cut_begin(command); uncut.keys.size > 0;) {
+        struct span from_key = uncut.keys, key = {0};
         (void)argument_next(&from_key, &key);
         struct party *party = plan_party_of(coordinator, key);
-        if (!cut_piece(&cutting, &party->commands) || !plan_add_route(coordinator, party, join))
+        if (!cut_piece(&uncut, &party->commands) || !plan_add_route(coordinator, party, join))
             return false;
     }
     coordinator->routes[first].pieces = coordinator->route_count - first;

@@ -23,8 +23,6 @@
 #include "contract/command.h"
 #include "contract/service.h"
 
-enum { LEVEL_DRIVEN_SCRIPTS = 11 };
-
 #define TX_SCRIPT_STRAYS SERVICE_DEFERRED " script "
 #define TX_ERROR_QUEUED                                                                                                \
     "TRYAGAIN other scripts over several shards have held its keys for too long; nothing was executed"

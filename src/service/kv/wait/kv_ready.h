@@ -25,6 +25,5 @@
 #define READY_OTHER_TYPE ":2\r\n"
 
 enum { READY_ARGUMENTS = 6, READY_ID_SIZE_MAX = 48, READY_GRACE_MS = 50 };
-enum { LEVEL_LOOKOUTS = 11 };
 
 #endif
