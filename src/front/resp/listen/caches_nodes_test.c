@@ -263,7 +263,7 @@ static void a_transfer_that_is_heard_in_order_invalidates_nothing(void **state)
     pass(3000);
     bench->word = directory_slot_owner(node_directory(node_at(3)), SLOT_OF_A);
     uint32_t leader = node_group_leader(node_at(3), (uint32_t)bench->word); /* which executes each decision first */
-    struct connection *cache = connect_to(leader), *all = connect_to(leader);
+    struct connection *cache = connect_to(leader), *all = connect_to(leader), *other = connect_to(1);
     ask(all, "HELLO 3;CLIENT TRACKING on BCAST", "*+OK");
     ask(cache, "HELLO 3;CLIENT TRACKING on;GET a", "*+OK _");
     send_to(writer, "SHARD.SPLIT shard-1");
@@ -271,7 +271,7 @@ static void a_transfer_that_is_heard_in_order_invalidates_nothing(void **state)
     pass(1000);
     hears(cache, "");
     hears(all, "");
-    ask(connect_to(1), "SET a new", "+OK");
+    ask(other, "SET a new", "+OK");
     pass(100);
     hears(cache, INVALIDATED("a"));
     hears(all, INVALIDATED("a"));

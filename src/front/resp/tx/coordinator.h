@@ -3,7 +3,7 @@
 #ifndef LOCKSTEP_FRONT_TX_COORDINATOR_H
 #define LOCKSTEP_FRONT_TX_COORDINATOR_H
 
-#include "front/resp/drive/drive.h"
+#include "front/resp/tx/drive/drive.h"
 #include "front/resp/tx/tx.h"
 #include "service/kv/tx/tx_words.h"
 

@@ -1,5 +1,5 @@
 /* Where the front calls the part `tx` (core/part.h). */
-#include "front/resp/drive/drive.h"
+#include "front/resp/tx/drive/drive.h"
 #include "front/resp/shards/all_shards.h"
 #include "front/resp/tx/tx.h"
 #include "front/resp/tx/tx_state.h"
