@@ -409,7 +409,7 @@ def transactions_cross_shards(site):
     one, = site.start(1)
     change(site, "shard", "split", "--into", 2)
     for number in range(200):
-        one.insist("SINTER", f"-my $jobs:{number}", "-my $jobs:all")
+        assert ask(one.port, "SINTER", f"-my $jobs:{number}", "-my $jobs:all") == []
     site.follow("crossing-prefix", "one shard can hold", "prefix -my $jobs:")
 
 

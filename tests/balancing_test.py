@@ -299,7 +299,7 @@ def prefix(operator):
 
 @story()
 def stalled(operator):
-    """The only copy of a receiver is on a node that is stopped."""
+    """The only copy of a giver or a receiver is on a node that is stopped."""
     operator.run("shard", "set", "copies", 1)
     operator.run("shard", "split", "--into", 3)
     operator.run("shard", "pause")

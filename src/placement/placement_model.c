@@ -321,12 +321,13 @@ bool placement_describe_transfer(const struct placement_group *group, char out[P
     const struct placement_transfer *transfer = &group->transfer;
     if (!placement_gives(group))
         return false;
+    enum placement_trouble trouble = group->leader != 0 ? transfer->trouble : PLACEMENT_HINDERED; /* nobody reports */
     snprintf(out, PLACEMENT_TEXT_SIZE,
              "giving %sslots %" PRIu32 "-%" PRIu32 " to shard-%" PRIu32 ", %" PRIu32 " %% done%s%s",
              transfer->of_prefix ? "the prefix's keys in " : "", transfer->first_slot, transfer->end_slot - 1,
              transfer->receiver, 100 * transfer->moved_slots / (transfer->end_slot - transfer->first_slot),
-             transfer->trouble != PLACEMENT_NO_TROUBLE ? ", but " : "",
-             transfer->trouble != PLACEMENT_NO_TROUBLE ? placement_trouble_text(transfer->trouble) : "");
+             trouble != PLACEMENT_NO_TROUBLE ? ", but " : "",
+             trouble != PLACEMENT_NO_TROUBLE ? placement_trouble_text(trouble) : "");
     return true;
 }
 

@@ -2,10 +2,12 @@
  * simple commands. */
 #include "lab/mix/feature.h"
 
-/* Below the newest level a script must declare its keys. */
+/* A script must declare its keys below the newest level, and while there is a group with a prefix but no shard. The
+ * workers of the feature `queues` create such a group. */
 static void start(struct mix *mix)
 {
-    clients.undeclared = !mix_has(mix, FEATURE_upgrade) && mix_setting(mix, FEATURE_transactions, 2) == 0;
+    clients.undeclared = !mix_has(mix, FEATURE_upgrade) && !mix_has(mix, FEATURE_queues) &&
+                         mix_setting(mix, FEATURE_transactions, 2) == 0;
 }
 
 static bool has_occurred(const struct mix *mix)
