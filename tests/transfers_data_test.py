@@ -4,9 +4,9 @@
 
 usage: transfers_data_test.py [--make ARCHIVE]
 
-tests/stored/transfers-11.tar.xz was written by --make. It has three nodes in the middle of a merge, a prefix that is kept
-together, records of ONCE, and a backup from before the merge. The other cluster is killed in a split of level 10, and
-then upgraded.
+tests/stored/transfers-11.tar.xz was written by --make. It has three nodes in the middle of a merge, a prefix that is
+kept together, records of ONCE, and a backup from before the merge. The other cluster is killed in a split of level 10,
+and then upgraded.
 """
 import json
 import os

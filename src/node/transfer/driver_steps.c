@@ -322,6 +322,8 @@ static void go_on(const struct drive *drive)
     driver->is_to_repeat = false;
     if (repeats && driver->stage != DRIVER_SAID_RESERVE && driver->stage != DRIVER_SAID_CLOSE)
         driver->stage = DRIVER_LOOKS;
+    invariant(drive->listed != NULL || driver->stage == DRIVER_LOOKS || driver->stage == DRIVER_SAID_RETIRE,
+              "TRANSFER a driver is reset when its transfer leaves the directory");
     switch (driver->stage) {
     case DRIVER_SAID_PREFIXES:
         say_take(drive);
