@@ -161,7 +161,9 @@ def main():
             assert clients.done + caller.call("LRANGE", "jobs:waiting", 0, -1) == clients.queued
             for batch in batches(count):
                 assert caller.call("MGET", *(f"key:{n}" for n in batch)) == [value_of(n) for n in batch]
-            assert caller.call("DBSIZE") == count + caller.call("EXISTS", *ACCOUNTS, "jobs:waiting", "jobs:active")
+            probes = [f"ready:{node.number}" for node in cluster.nodes]  # which wait_ready writes
+            others = caller.call("EXISTS", *ACCOUNTS, "jobs:waiting", "jobs:active", *probes)
+            assert (size := caller.call("DBSIZE")) == count + others, (size, count, others)
             print(f"{clients.rounds} rounds of the clients, {len(clients.done)} jobs")
 
 

@@ -315,6 +315,22 @@ static void take_up(const struct drive *drive, uint32_t number)
 
 /* ---- a turn ---- */
 
+/* The directory lists no transfer from this shard. */
+static void wind_up(const struct drive *drive)
+{
+    struct driver *driver = drive->driver;
+    bool has_retired = driver->stage == DRIVER_SAID_RETIRE;
+    driver->stage = DRIVER_LOOKS;
+    if (has_retired) {
+        say(drive, 0, OP_TRANSFER_LIST, (struct transfer_words){.verb = TRANSFER_VERB_DROP, .group = driver->group});
+        driver->empty_since_ns = drive->node->now_ns;
+    } else if (is_unlisted(&drive->node->directory, drive->state)) {
+        say(drive, driver->group, OP_TRANSFER_END, (struct transfer_words){.count = drive->state->decided});
+    } else {
+        look_at_emptied(drive);
+    }
+}
+
 static void go_on(const struct drive *drive)
 {
     struct driver *driver = drive->driver;
@@ -322,8 +338,10 @@ static void go_on(const struct drive *drive)
     driver->is_to_repeat = false;
     if (repeats && driver->stage != DRIVER_SAID_RESERVE && driver->stage != DRIVER_SAID_CLOSE)
         driver->stage = DRIVER_LOOKS;
-    invariant(drive->listed != NULL || driver->stage == DRIVER_LOOKS || driver->stage == DRIVER_SAID_RETIRE,
-              "TRANSFER a driver is reset when its transfer leaves the directory");
+    if (drive->listed == NULL) {
+        wind_up(drive);
+        return;
+    }
     switch (driver->stage) {
     case DRIVER_SAID_PREFIXES:
         say_take(drive);
@@ -358,11 +376,6 @@ static void go_on(const struct drive *drive)
     case DRIVER_SAID_SEAL:
         decide(drive);
         return;
-    case DRIVER_SAID_RETIRE:
-        say(drive, 0, OP_TRANSFER_LIST, (struct transfer_words){.verb = TRANSFER_VERB_DROP, .group = driver->group});
-        driver->stage = DRIVER_LOOKS;
-        driver->empty_since_ns = drive->node->now_ns;
-        return;
     case DRIVER_SAID_TAKE:
         driver->is_taken = true;
         break;
@@ -371,16 +384,12 @@ static void go_on(const struct drive *drive)
         driver->failures = 0;
         note_progress(drive);
         break;
+    case DRIVER_SAID_RETIRE:
     case DRIVER_LOOKS:
         break;
     }
     driver->stage = DRIVER_LOOKS;
-    if (is_unlisted(&drive->node->directory, drive->state))
-        say(drive, driver->group, OP_TRANSFER_END, (struct transfer_words){.count = drive->state->decided});
-    else if (drive->listed != NULL)
-        look_at_giver(drive);
-    else
-        look_at_emptied(drive);
+    look_at_giver(drive);
 }
 
 /* The state must be that of the attempt, or what the driver has read is worthless. */
