@@ -462,9 +462,13 @@ void kv_tx_once(struct kv_call *call)
             record_answer_as_bulk(call, &record);
         return;
     }
+    /* No step need have used the first key: a GUARD may have refused its command, or a script may not have needed it.
+     */
+    bool checks_home = !decides || kv->level == 0 || kv->level >= LEVEL_TRANSFERS;
+    if (kv_call_failed(call, checks_home && first_key_has_moved(kv, identity) ? TX_ERROR_STRAYS : NULL))
+        return;
     if (!decides) {
-        if (!kv_call_failed(call, first_key_has_moved(kv, identity) ? TX_ERROR_STRAYS : NULL))
-            kv_call_null(call);
+        kv_call_null(call);
         return;
     }
     if (kv_call_failed(call, has_memory(call) ? NULL : KV_ERROR_MEMORY))

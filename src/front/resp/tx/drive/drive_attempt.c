@@ -80,8 +80,11 @@ void drive_note_keys(struct coordinator *coordinator, struct command command)
 bool drive_locks_first(const struct coordinator *coordinator)
 {
     const struct drive_lessons *lessons = &coordinator->lessons.drive;
-    return lessons->drives &&
-           (lessons->conflicts + lessons->doublings > 0 || lessons->held_op != 0 || coordinator->stages.holds_shards);
+    /* The home of ONCE must own the first key. It cannot check that from the fingerprint which it gets if the commands
+     * also use a group with a prefix. */
+    bool checks_home = coordinator_has_token(coordinator) && front_has_prefix_groups(coordinator->front);
+    return lessons->drives && (lessons->conflicts + lessons->doublings > 0 || lessons->held_op != 0 ||
+                               coordinator->stages.holds_shards || checks_home);
 }
 
 static const char *deal_keys(struct coordinator *coordinator)
