@@ -155,6 +155,7 @@ static struct world_result run_seed(unsigned long long seed, const struct variat
     bool brisk = variation->only == ONLY_TASKS; /* else tasks of many steps would queue for seconds */
     shards_clients_begin(brisk ? 150 : variation->only != 0 ? 60 : 100u << draw(3));
     clients.undeclared = variation->undeclared;
+    tasks.may_time_out = variation->lingers;
     if (variation->only != 0) {
         tasks.kinds = variation->only & ONLY_TASKS;
         tasks.one_in = 1;

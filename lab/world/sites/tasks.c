@@ -457,7 +457,7 @@ static bool task_hear_error(struct task *task, struct span error)
 {
     if (says(error, "-STALE "))
         return true;
-    if (task_world(task)->options.calm)
+    if (task_world(task)->options.calm && !tasks.may_time_out)
         task_fail(task, "CALM", error);
     if (!has_had_no_effect(error) && !says(error, "-INDETERMINATE "))
         task_fail(task, "ANSWER", error);

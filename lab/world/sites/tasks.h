@@ -65,6 +65,7 @@ extern struct tasks_state {
     uint32_t job_count, doubtful_pops;
     bool pushed[TASK_ITEMS_MAX], popped[TASK_ITEMS_MAX];
     struct task *sleepers[SLEEPERS_MAX]; /* whose element has not been pushed */
+    bool may_time_out;                   /* in a calm world too, since its disks stall */
     struct task *bundlers[BUNDLERS_MAX];
     struct task (*list)[SITE_LINES]; /* by place */
 } tasks;

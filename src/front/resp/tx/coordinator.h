@@ -104,7 +104,8 @@ struct lessons {
     struct buffer wanted;   /* a parcel that names keys which the host must borrow, although no command declares them */
     struct buffer refusals; /* for each guard that has failed, two arguments: its check and the error */
     bool has_keeper;
-    uint32_t keeper; /* a shard that has a long queue, and so is to be the host */
+    uint32_t keeper;       /* a shard that has a long queue, and so is to be the host */
+    uint32_t slot_changes; /* node_slot_changes, when an attempt that holds all shards was last turned away */
     struct drive_lessons drive;
 };
 

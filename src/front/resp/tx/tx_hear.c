@@ -4,8 +4,11 @@
 #include "front/resp/core/front_text.h"
 #include "front/resp/shards/shards_rules.h"
 #include "front/resp/tx/tx_loans.h"
+#include "node/shard/shard_leaders.h"
 #include "service/kv/kv_room.h"
 #include "service/kv/once/kv_once.h"
+
+enum { TIMEOUTS_BEHIND_TRANSFERS_MAX = 8 };
 
 /* What was lent goes to the host; what the host has changed, to its owners. NULL, or the error. */
 static const char *pass_on(struct coordinator *coordinator, const struct move *move, struct span parcel)
@@ -53,10 +56,29 @@ static bool may_repeat(struct coordinator *coordinator, struct span error)
            await_left_ms(&coordinator->front->access, &coordinator->patience) > 0;
 }
 
+/* A transfer lets one transaction that holds all shards pass for each slice (transfer_give_turn). So such transactions
+ * form a queue, and their timeout begins again for as long as slices move. */
+static void follow_transfers(struct coordinator *coordinator)
+{
+    struct front *front = coordinator->front;
+    uint32_t changes = node_slot_changes(front->node);
+    int64_t timeout_ns = node_request_timeout_ns(front->node);
+    struct patience renewed = await_begin(&front->access, timeout_ns);
+    if (changes == coordinator->lessons.slot_changes ||
+        renewed.until_ns - coordinator->patience.since_ns > TIMEOUTS_BEHIND_TRANSFERS_MAX * timeout_ns)
+        return;
+    coordinator->lessons.slot_changes = changes;
+    coordinator->lessons.drive.troubled_ns = 0;
+    if (renewed.until_ns > coordinator->patience.until_ns)
+        coordinator->patience.until_ns = renewed.until_ns;
+}
+
 /* A split refuses steps, and aborts the parts that are not prepared. No step is sent elsewhere: the transaction is
  * aborted, and its command is repeated as a new one for as long as its client's patience lasts. */
 static bool is_repeated(struct coordinator *coordinator, struct span error)
 {
+    if (coordinator->stages.holds_shards && tx_text_begins(error, TX_ERROR_STRAYS))
+        follow_transfers(coordinator);
     if (coordinator->whole.size == 0 || coordinator->outcome != 0 ||
         !(coordinator->lessons.drive.drives ? drive_may_repeat : may_repeat)(coordinator, error))
         return false;
