@@ -268,12 +268,22 @@ static void hear_size(struct task *task, struct span reply)
     seen[SEEN_WHOLE] += task->owner > 2;
 }
 
+/* False: too many other tasks hold all shards, or wait for that. */
+static bool may_exclude(struct task *task)
+{
+    struct task **place = &tasks.excluders[draw(EXCLUDERS_MAX)];
+    if (*place != NULL && (*place)->excludes && (*place)->hear != NULL)
+        return false;
+    *place = task;
+    return task->excludes = true;
+}
+
 static void begin_scan(struct task *task)
 {
     static const char count_by_scan[] = "local n, r = 0, {'0'} repeat r = redis.call('SCAN', r[1], 'COUNT', 30) "
                                         "n = n + #r[2] until r[1] == '0' return {n}";
     uint32_t drawn = draw(5), n = task->number = tasks.marks_asked;
-    bool in_script = clients.undeclared && draw(3) == 0;
+    bool in_script = clients.undeclared && draw(3) == 0 && may_exclude(task);
     task->floor = tasks.marks_stored;
     task->owner = task_directory(task)->count;
     if (n < MARKS_MAX && (drawn < 2 || tasks.marks_stored < 4 * MARKS_AT_ONCE)) {
@@ -284,7 +294,8 @@ static void begin_scan(struct task *task)
     } else if (in_script) {
         task_say(task, hear_size, "SELECT 2\nEVAL \"%s\" 0\nSELECT 0\n", count_by_scan);
     } else if (drawn == 3) {
-        task_say(task, hear_size, "SELECT 2\n%s\nSELECT 0\n", draw(4) == 0 ? "MULTI\nDBSIZE\nEXEC" : "DBSIZE");
+        bool in_multi = draw(4) == 0 && may_exclude(task);
+        task_say(task, hear_size, "SELECT 2\n%s\nSELECT 0\n", in_multi ? "MULTI\nDBSIZE\nEXEC" : "DBSIZE");
     } else {
         task_say(task, hear_scan, "SELECT 2\nSCAN 0 COUNT 1\nSELECT 0\n");
     }
@@ -307,6 +318,8 @@ static void hear_refilled(struct task *task, struct span reply)
 static void begin_flush(struct task *task)
 {
     uint32_t n = ++tasks.numbers;
+    if (!may_exclude(task))
+        return;
     if (draw(3) == 0) {
         task_say(task, hear_refilled, "SELECT 3\nMULTI\nFLUSHDB\nMSET e%u x f%u x\nDBSIZE\nEXEC\nSELECT 0\n", n, n);
         return;

@@ -19,7 +19,7 @@
 #include "node/node_shards.h"
 
 enum { TASK_ITEMS_MAX = 1024, MARKS_MAX = 240, MARKS_AT_ONCE = 3, SLEEPERS_MAX = 2 };
-enum { BUNDLE_KEYS = 5, BUNDLERS_MAX = 3 }; /* more would queue for longer than the request timeout */
+enum { BUNDLE_KEYS = 5, BUNDLERS_MAX = 3, EXCLUDERS_MAX = 2 }; /* more would queue beyond the request timeout */
 
 enum task_kind {
     TASK_ONCE,
@@ -41,6 +41,7 @@ struct task {
     uint32_t number, owner;                             /* of its item; the shard, or the count of shards, at first */
     uint64_t floor;                                     /* what had been returned when it began */
     int64_t wake_ns;
+    bool excludes; /* it holds all shards */
     bool seen[MARKS_MAX];
     char text[REQUEST_SIZE];
 };
@@ -66,7 +67,7 @@ extern struct tasks_state {
     bool pushed[TASK_ITEMS_MAX], popped[TASK_ITEMS_MAX];
     struct task *sleepers[SLEEPERS_MAX]; /* whose element has not been pushed */
     bool may_time_out;                   /* in a calm world too, since its disks stall */
-    struct task *bundlers[BUNDLERS_MAX];
+    struct task *bundlers[BUNDLERS_MAX], *excluders[EXCLUDERS_MAX];
     struct task (*list)[SITE_LINES]; /* by place */
 } tasks;
 
