@@ -35,7 +35,8 @@ static bool is_at_rest(struct world *world, const struct process *process, const
         return UNSETTLED("PROGRESS node %u has not finished a split of %s", process->id, group->name);
     const struct kv *kv = kv_groups_keyspace(&kv_groups_service, node_service(process->node, group->number));
     if (kv->tx.busy || kv->waiting.count > 0)
-        return UNSETTLED("LEFT node %u keeps a transaction or a waiter in %s", process->id, group->name);
+        return UNSETTLED("LEFT node %u keeps a %s in %s", process->id, kv->tx.busy ? "transaction" : "waiter",
+                         group->name);
     if (shard->transfer.number < group->shard.transfer &&
         (shard->first_slot != group->shard.first_slot || shard->end_slot != group->shard.end_slot))
         return UNSETTLED("PROGRESS node %u is behind", process->id);
