@@ -8,6 +8,7 @@
 #include "node/transfer/transfer_internal.h"
 #include "service/commands.h"
 #include "service/directory/kv_groups.h"
+#include "service/kv/kv_state.h"
 #include "service/kv/transfer/transfer_rules.h"
 
 /* ---- for fronts and the balancer ---- */
@@ -110,6 +111,15 @@ static void follow_state(struct member *member)
         node_follow_transfer(member->node, shard->transfer.number, transfer_edge(&shard->transfer));
 }
 
+/* A slice brings its giver's time, if that is later. The agreed time must go on from there, or else no deadline would
+ * pass in the receiver until its own clocks had caught up. */
+static void follow_time(struct member *member)
+{
+    const struct kv *kv = kv_groups_keyspace(member->service, member->service_self);
+    if (kv != NULL && kv->now_ns > member->state_time_ns)
+        member_time_heard(member, kv->now_ns);
+}
+
 static void find_drivers(struct node *node)
 {
     struct transfers *transfers = transfers_of(node);
@@ -119,6 +129,7 @@ static void find_drivers(struct node *node)
         struct member *member = node->members[i];
         struct driver driver = {.group = member->spec->group};
         follow_state(member);
+        follow_time(member);
         if (member_needs_driver(member) && !has_driver(transfers, driver.group))
             transfers->looks |= !array_append(node->heap, &transfers->drivers, &transfers->count, &transfers->capacity,
                                               driver);
@@ -180,6 +191,7 @@ static void after_bundle(struct member *member, const struct effect_deliver *del
     (void)deliver;
     if (node->directory.latest_transfer == 0)
         return;
+    follow_time(member);
     if (node->directory.transfer_count > 0)
         follow_state(member);
     if (member_needs_driver(member) && !has_driver(transfers_of(node), member->spec->group)) {
