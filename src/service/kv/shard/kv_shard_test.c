@@ -296,8 +296,8 @@ static void test_an_answer_names_its_slots(void **state)
     assert_string_equal(for_all_shards(first, OP_SHARD_READ, "DBSIZE"), "*4|:0|:16384|:0|:1|");
     split(first, 1, 0);
     assert_string_equal(for_all_shards(first, OP_SHARD_READ, "DBSIZE"), "*4|:0|:0|:1|:0|");
-    assert_non_null(strstr(kv_test_run(first, "DBSIZE"), "-TRYAGAIN"));
-    assert_non_null(strstr(kv_test_run(first, "FLUSHALL"), "-TRYAGAIN"));
+    expect(first, "DBSIZE", SHARD_REFUSAL "1");
+    expect(first, "FLUSHALL", SHARD_REFUSAL "1");
     expect(first, "SCRIPT LOAD return", SHARD_REFUSAL "1");
     expect(first, "FUNCTION FLUSH", SHARD_REFUSAL "1");
     kv_test_free(test);

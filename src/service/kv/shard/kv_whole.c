@@ -106,8 +106,11 @@ bool kv_shard_misses_heirs(const struct kv *kv, const struct command *command)
     struct command meant = *command;
     if (kv->shard.group != 0 || !kv->shard.has_range)
         return false;
-    if (tx_is_for_all_groups(meant.op)) /* the others are harmless here, or get an error of their own */
-        return !tx_is_over_database(meant.op) && command_of_service(meant.op)->kind == COMMAND_UPDATE;
+    /* Below LEVEL_TRANSFERS a command over a database gets an error of its own. Other reads are harmless here. */
+    if (tx_is_over_database(meant.op))
+        return kv->level == 0 || kv->level >= LEVEL_TRANSFERS;
+    if (tx_is_for_all_groups(meant.op))
+        return command_of_service(meant.op)->kind == COMMAND_UPDATE;
     if (meant.op == OP_ONCE)
         (void)command_unwrap(&meant, &meant);
     struct span rest = meant.arguments, bytes;
