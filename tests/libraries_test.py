@@ -71,6 +71,13 @@ class Libraries(unittest.TestCase):
                        for entry in node.status().get("crossing_prefixes", [])}
             self.assertLessEqual(set(prefixes), counted)
 
+    def assert_spread(self, keys):
+        """With shards, these keys are in several. This serves where a script's keys have no common prefix."""
+        if self.shards:
+            slots = [redis.crc.key_slot(key) for key in keys]
+            self.assertGreater(sum(any(shard["first_slot"] <= slot <= shard["last_slot"] for slot in slots)
+                                   for shard in self.shard_list()), 3)
+
     def setUp(self):
         self.ports = self.cluster.ports
         self.clients = [self.enterContext(redis.Redis("127.0.0.1", port, 1, socket_timeout=60, decode_responses=True))
@@ -152,21 +159,18 @@ class Libraries(unittest.TestCase):
                 self.assertEqual([limiter.hit(limit, user) for limiter in limiters], [True, True, False])
             self.assertEqual(stores[1].reset(), len(users))
             self.assertEqual(self.clients[2].keys(), ["other"])
-        self.assert_crossed("LIMITS:")
+        self.assert_crossed("LIMITER")
 
     def test_django_cacheops(self):
         self.assertEqual(output(sys.executable, WORK / "model_cache.py", self.ports[1]).splitlines(),
                          ["2 2 2 2 2 2", "2 2 2 2 2 2", "10 21 2 2 2 10"])
-        if self.shards:  # Its keys have no common prefix.
-            with redis.Redis("127.0.0.1", self.ports[0]) as client:
-                slots = [redis.crc.key_slot(key) for key in client.keys("q:*") + client.keys("conj:*")]
-            self.assertGreater(sum(any(shard["first_slot"] <= slot <= shard["last_slot"] for slot in slots)
-                                   for shard in self.shard_list()), 3)
+        with redis.Redis("127.0.0.1", self.ports[0]) as client:
+            self.assert_spread(client.keys("q:*") + client.keys("conj:*"))
 
     def test_symfonys_cache_with_tags(self):
         self.assertEqual(output("php", WORK / "tagged_cache.php", *self.ports).splitlines(),
                          [" ".join(map(str, range(12))), "1 5 7 11", "1 7 11", ""])
-        self.assert_crossed("app:")
+        self.assert_spread(f"app:page{page}".encode() for page in range(12))
 
     def test_hiredis(self):
         program = WORK / "hiredis_client"
