@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # test: long --only hot busy_key full_disk_and_death
-# test: long --only growth merges prefix stalled
+# test: long --only growth newcomers merges prefix stalled
 """The balancer on real nodes, as an operator meets it. Without --only all stories run, which takes several minutes."""
 import argparse
 import collections
@@ -246,6 +246,15 @@ def growth(operator):
     settle(operator)
     for key, value in written.items():
         until(f"GET {key}", lambda key=key, value=value: ask(operator.node(1).port, "GET", key) == value)
+
+
+@story()
+def newcomers(operator):
+    """A split follows at once on two joins. A shard that began with both as learners would never elect a leader."""
+    operator.join(2)
+    operator.run("shard", "split", "--into", 8)
+    assert {shard["name"] for shard in operator.shards()} == {f"shard-{number}" for number in range(1, 9)}
+    assert len(operator.hosts()) == 5
 
 
 @story()

@@ -42,6 +42,28 @@ static uint64_t version_of(const struct node *node, const struct placement_group
     return node_roster_version(node, group->number) + (step->action == PLACEMENT_SPLIT ? group->end_slot : 0);
 }
 
+/* A node that is not ready would take a new shard for one in which it may have voted and forgotten, and two such
+ * members never elect a leader. A learner is ready soon after it has become a follower. */
+static bool members_are_ready(struct node *node, const struct placement_members *members)
+{
+    const struct lane *lane = &node->members[0]->lanes[0];
+    char why[NODE_WHY_SIZE];
+    for (uint32_t i = 0; i < members->count; i++) {
+        struct cluster_node listed;
+        if (!node_cluster_node(node, members->nodes[i], &listed))
+            return false;
+        if (listed.ready)
+            continue;
+        bool is_learner = listed.seat.flags == 0;
+        listed.seat.flags = SEAT_FOLLOWS;
+        if (is_learner && lane_has_passed(lane, balance_of(node)->goals_end) &&
+            node_admit(node, &listed.seat, NODE_COOKIE_OWN, why))
+            balance_of(node)->goals_end = lane->next_number;
+        return false;
+    }
+    return true;
+}
+
 static void give_order(struct node *node, const struct placement_group *group, const struct placement_step *step)
 {
     uint8_t members[4 * PLACEMENT_MEMBERS_MAX];
@@ -50,6 +72,8 @@ static void give_order(struct node *node, const struct placement_group *group, c
     struct watch *watch = balance_watch(node, group->number);
     if (watch == NULL || (to == 0 && !is_of_transfer(step)) ||
         (watch->quiet_ns > node->now_ns && watch->version == version_of(node, group, &watch->step)))
+        return;
+    if (step->action == PLACEMENT_TRANSFER && step->receiver == 0 && !members_are_ready(node, &step->members))
         return;
     watch->quiet_ns = node->now_ns + ORDER_AGAIN_MS * NS_PER_MS;
     watch->version = version_of(node, group, step);
