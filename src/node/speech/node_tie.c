@@ -18,7 +18,7 @@ enum tie_flag {
 };
 enum { ENDED_A_WORD_MAX = 1024, REPLY_HEAD_SIZE = 16 };
 
-static const char ended[] = "ERR the connection ended while the command waited; it has had no effect";
+static const char ended[] = NODE_TIE_ENDED;
 static const char lost[] =
     "INDETERMINATE the command waited, and its answer is lost (this node was filled from a peer)";
 static const char overdue[] = "INDETERMINATE the command waited, and the group has not answered in time: it may have "

@@ -11,6 +11,7 @@
 #include "front/resp/listen/listen_unnoticed.h"
 #include "front/resp/tx/tx.h"
 #include "node/node_shards.h"
+#include "node/node_tie.h"
 
 /* With the option CLAIM, time alone can give XREADGROUP something to take. */
 enum { CLAIM_WATCH_MS = 100 };
@@ -424,7 +425,7 @@ static bool may_go_on(struct span_wait *wait)
     if (!connection->held && !connection->broken && has_tried(wait))
         hold(wait);
     if (connection->broken || (connection->ending && has_tried(wait))) {
-        finish(wait, ANSWER_REFUSED, "ERR the connection ended while the command waited; it has had no effect");
+        finish(wait, ANSWER_REFUSED, NODE_TIE_ENDED);
     } else if (front->handover.leaves && has_tried(wait)) {
         withdraw(wait);
         finish(wait, ANSWER_REFUSED, "TRYAGAIN the node is being restarted; nothing was executed");

@@ -123,6 +123,18 @@ static void wait_with_a_timeout_outlasts_the_input(void **state)
     hears(client, ":2 +PONG");
 }
 
+static void a_blocked_client_that_stops_sending_gets_no_reply(void **state)
+{
+    (void)state;
+    struct connection *client = connect_to(2);
+    ask(client, "PING;BLPOP jobs 0", "+PONG");
+    connection_input_over(client);
+    pass(100);
+    hears(client, "");
+    assert_int_equal(connection_unanswered(client), 0);
+    ask(writer, "RPUSH jobs x;LLEN jobs", ":1 :1");
+}
+
 static void a_client_is_idle_only_from_its_last_reply(void **state)
 {
     (void)state;
@@ -203,6 +215,7 @@ int main(void)
         TEST(wait_does_not_keep_a_client_that_has_left),
         TEST(wait_reaches_the_replicas_that_info_announces),
         TEST(wait_with_a_timeout_outlasts_the_input),
+        TEST(a_blocked_client_that_stops_sending_gets_no_reply),
         TEST(a_client_is_idle_only_from_its_last_reply),
         TEST(a_client_that_waits_for_the_users_is_not_idle),
         TEST(an_exec_that_a_split_repeats_does_not_watch_in_another_group),

@@ -8,6 +8,7 @@
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/resp_writer.h"
 #include "node/capabilities.h"
+#include "node/node_tie.h"
 #include "service/kv/kv_room.h"
 
 enum {
@@ -448,13 +449,24 @@ uint64_t connection_ahead(const struct connection *connection)
     return connection->output.size - connection->output_sent + (uint64_t)connection_unanswered(connection) * size;
 }
 
+/* Redis closes a connection that ends during a blocking command without a reply, and ioredis reports any reply as an
+ * error of an orderly shutdown. Only the last reply can be left out, since later ones would take its place. */
+static bool ends_blocked(struct connection *connection, uint32_t sequence, struct span error)
+{
+    const struct command_spec *spec = command_by_op(connection_slot(connection, sequence)->op);
+    return connection->ending && sequence + 1 == connection->tail && spec != NULL &&
+           (spec->flags & CMD_BLOCKING) != 0 && span_equal(error, span_string("-" NODE_TIE_ENDED "\r\n"));
+}
+
 void connection_answer(struct connection *connection, uint32_t sequence, struct span value)
 {
     struct slot *slot = connection_slot(connection, sequence);
     invariant(!slot->answered, "a request is answered once");
     size_t before = connection->answer_size / 2;
     connection->answer_size = value.size > before ? value.size : before;
-    if (is_error(value))
+    if (is_error(value) && ends_blocked(connection, sequence, value))
+        slot->silent = true;
+    else if (is_error(value))
         front_count_error(connection->front, value);
     if (sequence != connection->head) {
         answer_early(connection, slot, value);

@@ -21,6 +21,7 @@
 #include "front/resp/multi/front_watch.h"
 #include "front/resp/tx/tx.h"
 #include "node/node_shards.h"
+#include "node/node_tie.h"
 #include "service/kv/kv_exec.h"
 #include "service/kv/kv_room.h"
 #include "service/kv/tx/tx_driven.h"
@@ -265,7 +266,7 @@ static const char *hand_in_alone(struct connection *connection, uint32_t sequenc
     struct front *front = connection->front;
     bool blocking = is_blocking(connection, sequence);
     if (blocking && connection->tie == 0)
-        return "ERR the connection ended while the command waited; it has had no effect";
+        return NODE_TIE_ENDED;
     if (connection->patience.until_ns == 0)
         connection->patience = await_begin(&front->access, node_request_timeout_ns(front->node));
     listen_note_keys(connection, sequence, command);
