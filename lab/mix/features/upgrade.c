@@ -33,7 +33,9 @@ static void start(struct mix *mix)
 static void act(struct mix *mix)
 {
     struct world *world = mix->world;
-    if (upgraded == world_founders(&mix->options) || !mix_is_due(300) || !faults_may_strike(world, upgraded))
+    /* A node whose segments were deleted counts as faulty for good, which must not hold the upgrade back for ever. */
+    if (upgraded == world_founders(&mix->options) || !mix_is_due(300) ||
+        (!world->healed && !faults_may_strike(world, upgraded)))
         return;
     struct process *process = &world->processes[upgraded++];
     int64_t outage_ns = (1 + draw(200)) * NS_PER_MS;
