@@ -30,8 +30,11 @@ uint64_t member_needed_bytes(const struct member *member)
     return larger(larger(data + data / 32 + first_grant(member->node), least), is_promised ? memory->wanted_bytes : 0);
 }
 
+/* The member may have to wait for a leader, or for its last proposal. Waking it again meanwhile would make it spin. */
 static void lower(struct member *member, uint64_t bytes)
 {
+    if (grant_of(member)->lower_to == bytes)
+        return;
     grant_of(member)->lower_to = bytes;
     grant_of(member)->next_ns = member->node->now_ns;
     member_wake(member);
