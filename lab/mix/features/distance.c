@@ -8,7 +8,7 @@ enum { CLIENT_ROUND_TRIPS = 10 }; /* that the world's own clients wait longer */
 enum { INFLIGHT_BYTES_MIN = 32 << 10 };
 /* Adopting a checkpoint takes two round trips. If the leader cut its log more often than that, a member that has fallen
  * behind would adopt one after the other for as long as clients write. */
-enum { CHECKPOINT_LOG_BYTES_MIN = 16 << 10 };
+enum { CHECKPOINT_LOG_BYTES_MIN = 64 << 10 };
 
 static void start(struct mix *mix)
 {
