@@ -428,9 +428,9 @@ def nodes(folder):
     with up(folder, 160, "--shards", "8") as port:
         accepted(Client(port + 159, 120)("MSET a 1 b 2"))
         assert all(Client(port + place, 120)("MGET a b") == ["1", "2"] for place in range(160))
-        clients, peers = free_ports(2)
-        more = subprocess.run([PROGRAM, "server", "--join", f"127.0.0.1:{port}", "--listen", f"127.0.0.1:{clients}",
-                               "--peer-listen", f"127.0.0.1:{peers}", "--data", os.path.join(folder, "more")],
+        free = free_ports(2)
+        more = subprocess.run([PROGRAM, "server", "--join", f"127.0.0.1:{port}", "--listen", f"127.0.0.1:{free}",
+                               "--peer-listen", f"127.0.0.1:{free + 1}", "--data", os.path.join(folder, "more")],
                               check=False, capture_output=True, text=True, timeout=300)
         assert more.returncode != 0 and "160" in more.stderr, more.stderr
 
