@@ -31,11 +31,13 @@ static void act(struct mix *mix)
     if (!node_has_transfers(process->node) || (setting % 4 == 0 && directory->latest_transfer == 0))
         split(process->node);
     else if (mix_is_due(is_beginning ? 150 : 300))
-        reshape(process->node,
-                &(struct reshaping){.shards_max = MIX_SHARDS_MAX,
-                                    .prefixes = {prefix, prefix},
-                                    .merges = is_beginning && draw(2) == 0}, /* so `default` is soon empty */
-                MIX_UNHEARD);
+        reshape(
+            process->node,
+            &(struct reshaping){.shards_max = MIX_SHARDS_MAX,
+                                .prefixes = {prefix, prefix},
+                                .larger_slices = mix_has(mix, FEATURE_distance) && mix_has(mix, FEATURE_suspensions),
+                                .merges = is_beginning && draw(2) == 0}, /* so `default` is soon empty */
+            MIX_UNHEARD);
 }
 
 static bool has_occurred(const struct mix *mix)

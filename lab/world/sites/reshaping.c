@@ -66,7 +66,7 @@ static bool draw_for_prefix(const struct directory *directory, struct span prefi
 void reshape(struct node *node, const struct reshaping *reshaping, uint64_t cookie)
 {
     const struct directory *directory = node_directory(node);
-    struct transfer_request request = {.slice_bytes = 256u << draw(6)};
+    struct transfer_request request = {.slice_bytes = (reshaping->larger_slices ? 4096u : 256u) << draw(6)};
     char why[NODE_WHY_SIZE];
     if (directory->transfer_count > 0 && draw(40) == 0) {
         (void)node_transfer_stop(node, directory->transfers[0].number, cookie);

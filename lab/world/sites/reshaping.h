@@ -10,6 +10,7 @@ struct reshaping {
     const char *prefixes[2]; /* that are sometimes gathered and scattered; NULL: none */
     const char *key;         /* that clients use; NULL: one of those of programs.h */
     bool merges;             /* it asks only for merges, of any shards */
+    bool larger_slices;      /* tiny pieces would take minutes to carry a large value to a distant shard */
 };
 
 /* Asks that node for one transfer, which may be refused: a split, a merge, a shift of the edge between two neighbours,
