@@ -12,6 +12,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import time
 
 from support.cluster import Cluster
 from support.ports import free_ports
@@ -101,8 +102,6 @@ def check_members(ports):
     assert run(etcdctl(ports[0], "alarm", "list")) == ""
     assert "Finished" in run(etcdctl(ports[0], "defrag"))
     assert "lockstep member remove" in run(etcdctl(ports[0], "member", "remove", "2"), 1)
-    assert "ACL SETUSER" in run(etcdctl(ports[0], "user", "add", "a:b"), 1)
-    assert "lockstep backup save" in Gateway(ports[0]).stream("maintenance/snapshot", {})()["error"]["message"]
 
 
 def check_term(port, redis_port):
@@ -339,12 +338,12 @@ def check_rights(ports, admin, redis_port):
 
 
 def check_expiry(ports, admin):
-    """The tokens of the third node last two seconds."""
+    """The tokens of the third node last there for two seconds after each use."""
     def failures():
         return [line for line in admin("INFO stats").split() if line.startswith("acl_access_denied_auth:")]
 
     def watching():
-        brief = Gateway(ports[0], log_in(ports[2], "root", "secret")["token"])
+        brief = Gateway(ports[2], log_in(ports[2], "root", "secret")["token"])
         watch = brief.stream("watch", {"create_request": keys("t")})
         return "result" in watch() and (brief, watch)
     root = Gateway(ports[0], log_in(ports[0], "root", "secret")["token"])
@@ -352,7 +351,7 @@ def check_expiry(ports, admin):
     with subprocess.Popen(etcdctl(ports[2], "--user=root:secret", "txn"), stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                           text=True) as waiting:  # it logs in, and then reads its request
         for _ in range(2):
-            until("the token expires", lambda: brief("kv/range", keys("t")) == BAD_TOKEN)
+            until("the token expires", lambda: time.sleep(2.5) or brief("kv/range", keys("t")) == BAD_TOKEN)
             brief.token = log_in(ports[2], "root", "secret")["token"]
         assert waiting.communicate("\nput t 1\n\n\n", 60)[0].split() == ["SUCCESS", "OK"]
     assert watch()["result"]["events"][0]["kv"]["value"] == b64("1")

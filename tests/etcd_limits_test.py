@@ -110,7 +110,8 @@ def revisions(reply):
 
 def check_slow_watchers(port, figures):
     """Three streams of one connection watch a key while 8 MB of it change. Only stream 5 has an open window. Stream 1
-    gets one while the history, which keeps 100 revisions, still has its events, and stream 3 when that is too late."""
+    gets one while the history, which keeps 100 revisions, still has its events, and stream 3 when they are compacted, but
+    have not been freed yet."""
     def open_window(stream):
         connection.sendall(frame(WINDOW_UPDATE, 0, stream, struct.pack(">I", 1 << 30)))
 
@@ -140,10 +141,10 @@ def check_slow_watchers(port, figures):
         now = figures()
         assert now["watches_behind"] == 1 and now["memory_bytes"] < before + (1 << 20), (before, now)
         open_window(3)
-        too_late, heard = watch_replies(file, 3), []
-        while not (reply := next(too_late)).get("canceled"):
-            heard += revisions(reply)
-        assert heard == written[:len(heard)] and written[0] < reply["compact_revision"] <= written[-1] - 100, reply
+        later, heard = watch_replies(file, 3), []
+        while len(heard) < len(written):
+            heard += revisions(next(later))
+        assert heard == written
 
 
 def check_history_is_kept_short(port, redis_port):

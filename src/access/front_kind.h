@@ -19,7 +19,7 @@
 
 #include "access/access.h"
 
-enum { FRONT_OPTIONS_MAX = 6, FRONT_INQUIRIES_MAX = 128, FRONT_SUBJECTS_MAX = 16 };
+enum { FRONT_OPTIONS_MAX = 8, FRONT_INQUIRIES_MAX = 128, FRONT_SUBJECTS_MAX = 16 };
 
 /* An option of `lockstep server`. Like all others it may also come from the environment or the configuration file. */
 struct front_option {
@@ -27,6 +27,17 @@ struct front_option {
     const char *value; /* what --help calls the value: "NAME,..." */
     const char *usual; /* the default; may be NULL */
     const char *help;
+};
+
+struct durations;
+
+/* What a front may know of the process, and its way into the log. The simulator has none. */
+struct front_surroundings {
+    void *context;
+    /* The sentence may hold any bytes. */
+    void (*log)(void *context, const char *sentence);
+    const struct durations *(*disk_writes)(void *context);
+    uint64_t (*resident_bytes)(void *context);
 };
 
 struct front_setup {
@@ -37,6 +48,7 @@ struct front_setup {
     const char *shared_protocol;
     /* The cluster's etcd-history, which may change; borrowed likewise. NULL: the front's own option counts. */
     const int64_t *etcd_history;
+    struct front_surroundings surroundings; /* may be all zeros */
 };
 
 enum { FRONT_FIGURES_MAX = 16 };
@@ -97,8 +109,9 @@ struct stream_state {
 struct front_kind {
     const char *name;
     const char *group, *service; /* the group that it creates, and what that must run (service_group.h); may be NULL */
-    /* The option that opens its port, on the host of --listen. Without that option the front does not run. */
-    struct front_option port;
+    /* The option that opens its port, without which the front does not run; and the one for the host of its ports. */
+    struct front_option port, host;
+    bool lists_nodes; /* it tells clients where the other nodes serve them, so the nodes tell each other their hosts */
     struct front_tls_port tls;
     struct front_option options[FRONT_OPTIONS_MAX]; /* up to the first without a name */
     uint32_t connections_max;                       /* the host keeps so many file descriptors for it */
@@ -109,6 +122,11 @@ struct front_kind {
     void *(*create)(const struct front_setup *setup);
     /* All connections are disconnected, and the node takes no further turn. The host frees the heap afterwards. */
     void (*destroy)(void *front);
+
+    /* The node is about to stop on purpose, and reads no more from clients. A few turns follow. May be NULL. */
+    void (*stop)(void *front);
+    /* True: it has not finished what `stop` began. The host waits for that, but not for long. May be NULL. */
+    bool (*is_stopping)(const void *front);
 
     /* Returns true if it has handed something to the node. */
     bool (*turn)(void *front, int64_t now_ns, int64_t wall_ns);

@@ -3,19 +3,35 @@
 
 #include <stdio.h>
 
+#include "access/access.h"
+#include "service/users/user_roles.h"
+
+uint32_t users_place_of(const struct users *users, struct span name)
+{
+    uint32_t low = 0, high = users->count;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (span_compare(users->list[middle]->name, name) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
 struct known_user *users_find(const struct users *users, struct span name)
 {
-    for (uint32_t low = 0, high = users->count; low < high;) {
-        uint32_t middle = low + (high - low) / 2;
-        int order = span_compare(name, users->list[middle].name);
-        if (order == 0)
-            return &users->list[middle];
-        if (order < 0)
-            high = middle;
-        else
-            low = middle + 1;
-    }
-    return NULL;
+    uint32_t place = users_place_of(users, name);
+    return place < users->count && span_equal(users->list[place]->name, name) ? users->list[place] : NULL;
+}
+
+/* A group that is too old to list changes would answer that question with all users, each time. It has few. */
+bool users_question(const struct users *users, struct buffer *out)
+{
+    uint8_t known[USERS_VERSION_SIZE + 1] = {0};
+    store_u64(known, users->version);
+    return access_compose(out, OP_USERS, &(struct span){known, USERS_VERSION_SIZE + (users->bytes > USERS_FEW_BYTES)},
+                          1);
 }
 
 bool users_password_is_of(const struct users *users, struct span name)
@@ -37,6 +53,12 @@ bool users_demand_login(const struct users *users)
 {
     static const uint8_t no_hash[USER_HASH_SIZE];
     return !users_admit(users, users_find(users, span_string(USER_DEFAULT)), no_hash);
+}
+
+bool users_demand_etcd_login(const struct users *users)
+{
+    return users_demand_login(users) ||
+           roles_have(users_find(users, span_string(USER_DEFAULT))->text, ROLES_LOGIN, (struct span){0});
 }
 
 void outside_client_init(struct outside_client *client, const char *address, const char *local, int64_t now_ns,

@@ -1,18 +1,24 @@
 /* A node's copy of the users of its cluster (service/users/kv_users.h).
  *
- * The RESP front keeps it up to date, since it has the commands that change users, and the other fronts read it. The
- * copy is replaced whole, so a pointer to a user is valid only until the next turn of the node or of the RESP front, or
- * until that front next gets input. */
+ * The RESP front keeps it up to date, since it has the commands that change users, and the other fronts read it. A
+ * pointer to a user or into its text is valid only until the next turn of the node or of the RESP front, or until that
+ * front next gets input. */
 #ifndef LOCKSTEP_ACCESS_USERS_H
 #define LOCKSTEP_ACCESS_USERS_H
 
 #include "access/request_limits.h"
 #include "service/users/kv_users.h"
 
+struct users;
+
 struct known_user {
-    struct span name, text, selectors;
+    struct span name, text, selectors; /* in one block, which begins with the name */
+    const struct users *all;
     bool restricted; /* there is something that it may not do */
-    bool succeeded;  /* in a copy that is being replaced: another user has its name now */
+    bool is_gone;    /* it has left the copy, and is about to be freed */
+    bool succeeded;  /* and another user has its name now */
+    bool is_device;  /* it may use no keys, and cannot look at a node */
+    struct known_user *next_gone;
     uint64_t limits[USER_LIMIT_COUNT];
     struct consistency consistency;
     struct request_limits parsing;
@@ -44,8 +50,8 @@ void outside_client_init(struct outside_client *client, const char *address, con
  * not move while it is taken. */
 struct outside_place {
     struct outside_place *next, **link_in;
-    const char *address;     /* HOST:PORT, borrowed; or NULL */
-    struct known_user *user; /* stays valid when the copy is replaced, and becomes NULL when the user is deleted */
+    const char *address;           /* HOST:PORT, borrowed; or NULL */
+    struct known_user *user;       /* stays valid when the copy changes, and becomes NULL when the user is deleted */
     struct outside_client *client; /* of a user's place; else NULL */
 };
 
@@ -56,14 +62,19 @@ struct users_keeper {
     enum user_limit (*charge)(void *context, struct known_user *user, uint64_t bytes, bool may_wait);
     bool (*take_place)(void *context, struct outside_place *place, const char *address, struct known_user *user);
     void (*count_refusal)(void *context, enum user_limit limit);
+    /* For the log. `what` is a call with its arguments, without a password. */
+    void (*record_change)(void *context, struct span user, const char *address, struct span what, bool is_certain);
+    /* Takes the answer to users_question. */
+    void (*hear)(void *context, struct span answer);
 };
 
 struct users {
     struct users_keeper keeper;
-    struct buffer table; /* which the list points into */
     uint64_t version;
-    struct known_user *list; /* sorted by name */
-    uint32_t count;
+    uint64_t revocations;     /* counts the changes but those that only add users */
+    struct known_user **list; /* sorted by name */
+    uint32_t count, capacity;
+    size_t bytes;   /* of their list (service/users/kv_users.h) */
     bool confirmed; /* by the cluster, since the start; until then the copy may be old */
     /* The option requirepass is one more password of "default", at this node alone, and outweighs its nopass. */
     bool has_password;
@@ -72,12 +83,20 @@ struct users {
 
 /* NULL: there is none of that name. */
 struct known_user *users_find(const struct users *users, struct span name);
+/* Its place in the list, or where it would stand. */
+uint32_t users_place_of(const struct users *users, struct span name);
+/* Appends the linearizable read of `default` after which the copy has all that was acknowledged before. False: the heap
+ * is full. */
+bool users_question(const struct users *users, struct buffer *out);
 /* Is requirepass one of that user's passwords? */
 bool users_password_is_of(const struct users *users, struct span name);
 /* May someone who gives the password with this hash log in as that user, which may be NULL? */
 bool users_admit(const struct users *users, const struct known_user *user, const uint8_t hash[USER_HASH_SIZE]);
 /* Must clients log in, because "default" does not admit them without a password? */
 bool users_demand_login(const struct users *users);
+
+/* The same for etcd's clients, of whom "default" may demand it alone. */
+bool users_demand_etcd_login(const struct users *users);
 
 /* For ACL LOG and its counters, and a failed login also for the node's log. */
 static inline void users_record_denial(const struct users *users, const struct outside_denial *denial)

@@ -60,6 +60,8 @@ enum {
     LEVEL_REPAIR = 11,             /* a shard that has lost its majority gets a new instance */
     LEVEL_DRIVEN_SCRIPTS = 11,     /* a script that needs several shards is left to its front */
     LEVEL_LOOKOUTS = 11,           /* a new element wakes one of the clients that wait over several shards */
+    LEVEL_MANY_USERS = 11,         /* up to 64 MiB of users, whose changes are listed; etcd's roles */
+    LEVEL_FLEETS = 11,             /* MQTT sessions are managed, and outlast a planned restart */
     LEVEL_NEWEST = 11,
 };
 

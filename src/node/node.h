@@ -512,6 +512,7 @@ bool node_group_number(const struct node *node, uint32_t place, uint32_t *group)
 /* How well a peer is reached. */
 struct node_contact {
     struct durations round_trips; /* of the question for its clock: through the network and both nodes' loops */
+    uint64_t unsent;              /* messages for which there was no connection */
     uint64_t losses;              /* of the connection */
     int64_t lost_ns[3];           /* the latest of them, in no order */
 };

@@ -34,6 +34,8 @@ enum { NODE_FRONTS_MAX = 24 /* with their subjects */, NODE_FRONT_ADDRESS_SIZE =
 
 /* Before the first turn, once for each front. Each peer that speaks LEVEL_SHARDS is told, as above. */
 void node_set_front_ports(struct node *node, const char *front, uint16_t plain, uint16_t tls);
+/* For a front whose ports are on another host: 4 or 16 bytes. They are told as the ports of one or two subjects. */
+void node_set_front_host(struct node *node, const char *front, struct span address);
 /* Where that node, which may be this one, has the plain or the TLS port of a front. False: it has none, or the two have
  * not been connected since this one began. */
 bool node_front_address(struct node *node, uint32_t id, const char *front, bool tls, char out[NODE_FRONT_ADDRESS_SIZE]);

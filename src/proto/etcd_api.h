@@ -25,7 +25,7 @@ enum grpc_code {
     GRPC_UNAUTHENTICATED,
 };
 
-enum { ETCD_REQUEST_BYTES_MAX = 3 << 19 }; /* 1.5 MiB, as in etcd */
+enum { ETCD_REQUEST_BYTES_MAX = 3 << 19 }; /* 1.5 MiB, unless an option says otherwise, as in etcd */
 
 static inline struct span etcd_span(ProtobufCBinaryData bytes)
 {

@@ -16,7 +16,7 @@
 
 struct config;
 
-enum { CONFIG_OPTIONS_MAX = 112 };
+enum { CONFIG_OPTIONS_MAX = 128 };
 /* For struct host_options. */
 extern struct option config_options[CONFIG_OPTIONS_MAX];
 void config_defaults(struct host_options *out);

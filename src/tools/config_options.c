@@ -286,6 +286,8 @@ void config_options_add_fronts(void)
                                     sizeof(uint32_t));
             port->max = UINT16_MAX;
         }
+        (void)add_front_option(&kind->host, OPTION_TEXT, at + offsetof(struct host_front_options, host),
+                               sizeof(char *));
         at += offsetof(struct host_front_options, values);
         for (uint32_t i = 0; i < front_kind_option_count(kind); i++)
             (void)add_front_option(&kind->options[i], OPTION_TEXT, at + i * sizeof(char *), sizeof(char *));

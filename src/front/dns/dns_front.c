@@ -295,7 +295,8 @@ const struct front_kind dns_front_kind = {
     .name = "dns",
     .group = NAMES_GROUP,
     .service = NAMES_SERVICE,
-    .port = {"dns-port", "PORT", NULL, "the port for DNS queries over UDP and TCP, on the host of --listen"},
+    .port = {"dns-port", "PORT", NULL, "the port for DNS queries over UDP and TCP"},
+    .host = {"dns-host", "HOST", NULL, "the address on which the port for DNS listens (default: the host of --listen)"},
     .options = {[DNS_OPTION_DOMAIN] = {"dns-domain", "NAME,...", "lockstep",
                                        "the zones for which the node answers; the first has the names of nodes and "
                                        "leaders"},

@@ -119,6 +119,7 @@ static void on_answer(const struct ask *ask, const struct answer *answer)
     uint64_t index;
     if (!front->copy_caught_up && ask->read && answer->kind == ANSWER_VALUE)
         front->copy_caught_up = etcd_copy_index(front, &index);
+    front->metrics.failed_updates += !ask->read && answer->kind != ANSWER_VALUE;
     etcd_call_release(call);
     if (!is_wanted(ask))
         return;

@@ -1,28 +1,51 @@
 /* The life of a call (etcd_call.h). */
+#include "base/compare.h"
 #include "base/time.h"
 #include "front/etcd/etcd_front.h"
 #include "front/etcd/etcd_memory.h"
 #include "front/etcd/pb.h"
 
 enum { CALL_ASKS_MAX = 256 }; /* a stream's next request waits while it has so many unanswered */
-static const int64_t GROUP_POLL_NS = 20 * NS_PER_MS;
+static const int64_t GROUP_POLL_NS = 20 * NS_PER_MS, DEADLINE_GRAIN_NS = 10 * NS_PER_MS;
 
 struct etcd_call *etcd_call_open(struct etcd_front *front, const struct etcd_method *method,
                                  const struct etcd_transport *transport, void *owner)
 {
     struct etcd_call *call = heap_alloc(front->access.heap, sizeof *call);
+    int64_t now_ns = access_clock_ns(&front->access);
     if (call != NULL)
         *call = (struct etcd_call){.front = front,
                                    .method = method,
                                    .transport = transport,
                                    .owner = owner,
                                    .held.heap = front->access.heap,
-                                   .opened_wall_ns = etcd_wall_ns(front)};
+                                   .opened_ns = now_ns,
+                                   .opened_wall_ns = now_ns + front->wall_ahead_ns};
     return call;
+}
+
+void etcd_call_begin(struct etcd_call *call, int64_t timeout_ns)
+{
+    struct etcd_front *front = call->front;
+    call->counts = metrics_call_begun(&front->metrics, call->method);
+    if (timeout_ns < 0)
+        return;
+    call->deadline_ns = call->opened_ns + timeout_ns;
+    front->deadline_ns = earlier(front->deadline_ns, call->deadline_ns);
+    list_append(&front->timed, &call->timed);
+}
+
+static void note_end(struct etcd_call *call, enum grpc_code code)
+{
+    link_remove(&call->timed);
+    if (call->counts != NULL)
+        metrics_call_ended(call->counts, code, call->opened_ns, access_clock_ns(&call->front->access));
+    call->counts = NULL;
 }
 
 void etcd_call_close(struct etcd_call *call)
 {
+    note_end(call, GRPC_CANCELLED);
     call->closed = true;
     call->token = (struct span){0};
     call->connection = NULL;
@@ -40,6 +63,7 @@ void etcd_call_finish(struct etcd_call *call, enum grpc_code code, const char *t
     if (etcd_call_is_over(call))
         return;
     call->finished = true;
+    note_end(call, code);
     call->front->errors += code != GRPC_OK && !call->inner;
     link_remove(&call->link);
     call->transport->finish(call, code, text);
@@ -224,7 +248,7 @@ void etcd_call_receive(struct etcd_call *call, struct span request)
     call->front->requests += !call->inner;
     call->admission = 0;
     call->held_since_ns = access_clock_ns(&call->front->access);
-    if (request.size > ETCD_REQUEST_BYTES_MAX)
+    if (request.size > call->front->request_bytes_max)
         etcd_call_fail(call, NAMES_TOO_LARGE);
     else if ((call->holds = !try_request(call, request)) && !buffer_append(&call->held, request.data, request.size))
         etcd_call_lacks_memory(call);
@@ -292,8 +316,28 @@ static int64_t first_wake_ns(const struct etcd_front *front)
                                          : LINK_OWNER(front->asleep.next, struct etcd_call, link)->wake_at_ns;
 }
 
+/* Most calls end long before their deadlines, so these are not kept in order, but looked through now and then. */
+static void end_late_calls(struct etcd_front *front)
+{
+    int64_t now_ns = front->access.now_ns, next_ns = INT64_MAX;
+    struct link timed;
+    list_move(&timed, &front->timed);
+    for (struct link *link; (link = list_take(&timed)) != NULL;) {
+        struct etcd_call *call = LINK_OWNER(link, struct etcd_call, timed);
+        if (call->deadline_ns <= now_ns) {
+            etcd_call_finish(call, GRPC_DEADLINE_EXCEEDED, "context deadline exceeded");
+        } else {
+            next_ns = earlier(next_ns, call->deadline_ns);
+            list_append(&front->timed, link);
+        }
+    }
+    front->deadline_ns = next_ns > now_ns + DEADLINE_GRAIN_NS ? next_ns : now_ns + DEADLINE_GRAIN_NS;
+}
+
 void etcd_calls_turn(struct etcd_front *front)
 {
+    if (front->deadline_ns <= front->access.now_ns)
+        end_late_calls(front);
     while (first_wake_ns(front) <= front->access.now_ns)
         etcd_call_wake(LINK_OWNER(front->asleep.next, struct etcd_call, link));
     struct link woken;
@@ -305,5 +349,6 @@ void etcd_calls_turn(struct etcd_front *front)
 
 int64_t etcd_calls_next_ns(const struct etcd_front *front)
 {
-    return front->must_sweep || !list_is_empty(&front->woken) ? front->access.now_ns : first_wake_ns(front);
+    return front->must_sweep || !list_is_empty(&front->woken) ? front->access.now_ns
+                                                              : earlier(first_wake_ns(front), front->deadline_ns);
 }

@@ -20,7 +20,7 @@ struct etcd_connection;
 struct etcd_front;
 
 enum {
-    ETCD_MESSAGE_BYTES_MAX = 2 << 20,   /* a transport need not even read a larger one */
+    ETCD_SLACK_BYTES = 512 << 10,       /* a transport need not even read a message that is further over the limit */
     ETCD_STRANGER_BYTES_MAX = 16 << 10, /* nor one of a client that lacks a login */
     ETCD_ROOM_BYTES = 64 << 10,         /* a call that has so much unsent has no room */
 };
@@ -32,6 +32,8 @@ struct etcd_method {
     const ProtobufCMessageDescriptor *request, *response;
     bool streams_in, streams_out; /* without the second, the first response also finishes the call */
     bool groupless;               /* it does not wait until the group `names` can be reached */
+    bool is_public;               /* it needs no login */
+    bool is_brief;                /* it has a `resume`, but neither streams nor waits in a queue */
 
     /* A request that has been admitted, borrowed for the call. It may hand things in. */
     void (*take)(struct etcd_call *call, const ProtobufCMessage *request);
@@ -40,6 +42,11 @@ struct etcd_method {
     /* In the front's turn, once, when the call is closed and its asks are answered: frees `state`. May be NULL. */
     void (*end)(struct etcd_call *call);
 };
+
+static inline bool etcd_method_lasts(const struct etcd_method *method)
+{
+    return method->resume != NULL && !method->is_brief;
+}
 
 struct etcd_transport {
     /* One response in protobuf's encoding, borrowed for the call. False: there is no memory for it. */
@@ -85,7 +92,10 @@ struct etcd_call {
     struct buffer held; /* a request that waits for the group or for its admission */
     int64_t held_since_ns, wake_at_ns;
     int64_t opened_wall_ns; /* its token is judged as of then, so a stream outlasts it */
-    struct link link;       /* among the calls that are woken, asleep or closed */
+    int64_t opened_ns, deadline_ns;
+    struct link timed;            /* among the calls that have a deadline */
+    struct method_counts *counts; /* NULL: it is not counted, or has ended */
+    struct link link;             /* among the calls that are woken, asleep or closed */
 };
 
 /* ---- for transports ---- */
@@ -95,6 +105,8 @@ const struct etcd_method *etcd_method_find(struct span path);
 /* NULL: the heap is full. */
 struct etcd_call *etcd_call_open(struct etcd_front *front, const struct etcd_method *method,
                                  const struct etcd_transport *transport, void *owner);
+/* For a client's call, before its first request: counts it, and ends it after that time unless that is negative. */
+void etcd_call_begin(struct etcd_call *call, int64_t timeout_ns);
 /* True for a new call. While it is false the transport keeps requests back, until its `resume`. */
 bool etcd_call_wants_request(const struct etcd_call *call);
 /* Any bytes, borrowed for the call. Not inside the node's turn. */
@@ -168,6 +180,8 @@ enum etcd_verdict {
 };
 /* Every request of every call passes here before its method sees it. */
 enum etcd_verdict etcd_admit(struct etcd_call *call, const ProtobufCMessage *request);
+/* Brings the copy of the users up to date. With ETCD_WAITS, the call is woken when its `admission` is 1 again. */
+enum etcd_verdict etcd_catch_up_users(struct etcd_call *call);
 /* Before each response of that size. False: it is over the user's maxoutput, and the call has been finished. */
 bool etcd_may_respond(struct etcd_call *call, size_t size);
 /* When a connection ends. */
@@ -183,5 +197,6 @@ bool etcd_may_see_keys(struct etcd_call *call, struct span keys);
 
 extern const struct etcd_method etcd_kv_methods[], etcd_watch_methods[], etcd_lease_methods[];
 extern const struct etcd_method etcd_cluster_methods[], etcd_auth_methods[], etcd_lock_methods[], etcd_load_methods[];
+extern const struct etcd_method etcd_user_methods[], etcd_health_methods[], etcd_snapshot_methods[];
 
 #endif

@@ -121,29 +121,6 @@ static void take_status(struct etcd_call *call, const ProtobufCMessage *request)
     etcd_call_ask_composed(call, names_compose_status(&call->front->command), ETCD_READ_HERE, status_answered);
 }
 
-static void health_answered(struct etcd_call *call, struct names_answer *answer)
-{
-    struct names_status status;
-    if (!names_take_status(&answer->rest, &status))
-        etcd_call_misanswered(call);
-    else if (status.refuses)
-        etcd_call_finish(call, GRPC_RESOURCE_EXHAUSTED, "ALARM NOSPACE");
-    else
-        etcd_respond_with_header(call, answer);
-}
-
-static void take_health(struct etcd_call *call, const ProtobufCMessage *request)
-{
-    (void)request;
-    etcd_call_ask_composed(call, names_compose_status(&call->front->command), ETCD_READ, health_answered);
-}
-
-static void take_health_without_alarm(struct etcd_call *call, const ProtobufCMessage *request)
-{
-    (void)request;
-    etcd_call_ask_composed(call, names_compose_status(&call->front->command), ETCD_READ, etcd_respond_with_header);
-}
-
 /* ---- what lockstep does in its own way ---- */
 
 /* The header is the first field of every response, so this fits each that has nothing else to say. */
@@ -197,14 +174,8 @@ static void take_refused(struct etcd_call *call, const ProtobufCMessage *request
         {"/Member", "lockstep changes its members in its own way: start a node with `lockstep server --join`, and "
                     "use `lockstep member add`"},
         {"/MoveLeader", "lockstep moves its leaders in its own way: use `lockstep leader transfer`"},
-        {"/Snapshot", "lockstep has backups instead of snapshots: use `lockstep backup save`"},
         {"/Hash", "lockstep compares its members' data in its own way: use `lockstep scrub`"},
-        {"/Downgrade", "lockstep has levels instead of cluster versions: see `lockstep level`"},
-        {"/AuthEnable", "lockstep asks for a login as soon as its user default needs one: use the Redis command "
-                        "`ACL SETUSER default off`"},
-        {"/AuthDisable", "lockstep asks for a login as long as its user default needs one: use the Redis command "
-                         "`ACL SETUSER default on nopass`"},
-        {"", "lockstep keeps users and their rights in ACLs: use the Redis commands `ACL SETUSER` and `ACL LIST`"},
+        {"", "lockstep has levels instead of cluster versions: see `lockstep level`"},
     };
     size_t place = 0;
     (void)request;
@@ -220,17 +191,12 @@ static void take_refused(struct etcd_call *call, const ProtobufCMessage *request
     }
 #define REFUSED(name) METHOD(name, empty, empty, .groupless = true, .take = take_refused)
 
-const struct etcd_method etcd_health_method = METHOD("Health", empty, header_response, .take = take_health);
-const struct etcd_method etcd_health_without_alarm_method = METHOD("Health", empty, header_response,
-                                                                   .take = take_health_without_alarm);
-
 const struct etcd_method etcd_cluster_methods[] = {
-    METHOD("Cluster/MemberList", member_list_request, member_list_response, .groupless = true,
+    METHOD("Cluster/MemberList", member_list_request, member_list_response, .groupless = true, .is_public = true,
            .take = take_member_list),
     METHOD("Maintenance/Status", status_request, status_response, .take = take_status),
     METHOD("Maintenance/Alarm", alarm_request, alarm_response, .groupless = true, .take = take_alarm),
     METHOD("Maintenance/Defragment", empty, header_response, .groupless = true, .take = take_nothing_to_do),
-    METHOD("Maintenance/Snapshot", empty, empty, .streams_out = true, .groupless = true, .take = take_refused),
     REFUSED("Maintenance/Hash"),
     REFUSED("Maintenance/HashKV"),
     REFUSED("Maintenance/MoveLeader"),
@@ -239,20 +205,5 @@ const struct etcd_method etcd_cluster_methods[] = {
     REFUSED("Cluster/MemberRemove"),
     REFUSED("Cluster/MemberUpdate"),
     REFUSED("Cluster/MemberPromote"),
-    REFUSED("Auth/AuthEnable"),
-    REFUSED("Auth/AuthDisable"),
-    REFUSED("Auth/UserAdd"),
-    REFUSED("Auth/UserGet"),
-    REFUSED("Auth/UserList"),
-    REFUSED("Auth/UserDelete"),
-    REFUSED("Auth/UserChangePassword"),
-    REFUSED("Auth/UserGrantRole"),
-    REFUSED("Auth/UserRevokeRole"),
-    REFUSED("Auth/RoleAdd"),
-    REFUSED("Auth/RoleGet"),
-    REFUSED("Auth/RoleList"),
-    REFUSED("Auth/RoleDelete"),
-    REFUSED("Auth/RoleGrantPermission"),
-    REFUSED("Auth/RoleRevokePermission"),
     {0},
 };

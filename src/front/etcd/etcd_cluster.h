@@ -8,9 +8,4 @@
 #define ETCD_VERSION "3.5.13"
 #define ETCD_CLUSTER_VERSION "3.5.0"
 
-/* Succeeds if a linearizable read does. It has no path in gRPC. */
-extern const struct etcd_method etcd_health_method;
-/* The same for /health?exclude=NOSPACE, which also succeeds while writes are refused for lack of memory. */
-extern const struct etcd_method etcd_health_without_alarm_method;
-
 #endif

@@ -20,6 +20,8 @@ enum {
     TURN_BYTES = 1 << 20,       /* of a connection's output; a fast reader must not keep the host from other work */
     PROGRESS_MS_MAX = 86400000, /* a day */
     TOKEN_TTL_S_MAX = 365 * 86400,
+    REQUEST_BYTES_MIN = 1024,
+    REQUEST_BYTES_MAX = 10 << 20, /* which leaves room for the service's longer encoding */
 };
 static const int64_t SILENCE_NS = 10 * NS_PER_S; /* before a connection's first bytes, or within a request */
 static const int64_t ELECTION_NS = 3 * NS_PER_S; /* so long a node waits for a leader before it says that it has none */
@@ -89,6 +91,7 @@ static void *accept_connection(void *state, const char *peer, const char *local,
     connection->reading.connection = connection->sending.connection = connection;
     outside_client_init(&connection->client, peer, local, access_clock_ns(&front->access), kill_client);
     etcd_connection_owes(connection, true);
+    list_append(&front->connections, &connection->link);
     front->connection_count++;
     return connection;
 }
@@ -130,6 +133,7 @@ static void choose_wire(struct etcd_connection *connection, struct span *bytes)
 static void receive(void *state, struct span bytes)
 {
     struct etcd_connection *connection = state;
+    connection->front->metrics.received_bytes += bytes.size;
     if (connection->wire == NULL && !connection->closing)
         choose_wire(connection, &bytes);
     if (bytes.size > 0 && !connection->closing)
@@ -194,6 +198,7 @@ static void output_sent(void *state, size_t size)
         return;
     connection->turn_bytes = size + (connection->turn == connection->front->turn ? connection->turn_bytes : 0);
     connection->turn = connection->front->turn;
+    connection->front->metrics.sent_bytes += size;
     connection->output_sent += size;
     if (connection->output_sent >= connection->output.size / 2) {
         buffer_consume(&connection->output, connection->output_sent);
@@ -215,6 +220,7 @@ static void disconnected(void *state)
     struct etcd_connection *connection = state;
     etcd_connection_abort(connection);
     etcd_leave_places(connection);
+    link_remove(&connection->link);
     link_remove(&connection->ready);
     link_remove(&connection->resumed);
     connection->front->connection_count--;
@@ -262,6 +268,7 @@ static void look_at_group(struct etcd_front *front)
     bool hosted = front->group.exists && node_group_status(node, front->group.number, &status);
     front->cluster_id = cluster_id_for_clients(front);
     front->term = hosted ? term_for_clients(front->access.node, &status) : 0;
+    metrics_note_leader(&front->metrics, hosted ? status.member.orderer : 0);
     uint64_t index;
     front->copy_caught_up &= etcd_copy_index(front, &index);
     if ((!hosted && front->feed->watcher_count == 0) || hears_leader(node, front->group.number))
@@ -372,6 +379,10 @@ static const char *check(const char *const *values)
         return "--etcd-history takes a number of revisions, or 0 to keep all until a client compacts them";
     if (token_life_ns(values[ETCD_OPTION_TOKEN_TTL]) <= 0)
         return "--etcd-token-ttl takes a number of seconds from 1 to 31536000";
+    if (option_number(values[ETCD_OPTION_REQUEST_BYTES], REQUEST_BYTES_MAX) < REQUEST_BYTES_MIN)
+        return "--etcd-max-request-bytes takes a number of bytes from 1024 to 10485760";
+    if (option_number(values[ETCD_OPTION_OPERATIONS], NAMES_TXN_STEPS_MAX) < 1)
+        return "--etcd-max-txn-ops takes a number from 1 to 4096";
     return NULL;
 }
 
@@ -392,8 +403,11 @@ static void *create(const struct front_setup *setup)
     memcpy(front->tokens.secret, setup->secret, sizeof front->tokens.secret);
     front->tokens.life_ns = token_life_ns(setup->values[ETCD_OPTION_TOKEN_TTL]);
     front->command.heap = front->reply.heap = front->response.heap = heap;
-    front->leaderless_ns = INT64_MAX;
-    struct link *lists[] = {&front->woken,  &front->asleep,  &front->closed,    &front->ready,     &front->resumed,
+    front->request_bytes_max = (size_t)option_number(setup->values[ETCD_OPTION_REQUEST_BYTES], REQUEST_BYTES_MAX);
+    front->operations_max = (size_t)option_number(setup->values[ETCD_OPTION_OPERATIONS], NAMES_TXN_STEPS_MAX);
+    front->surroundings = setup->surroundings;
+    front->leaderless_ns = front->deadline_ns = INT64_MAX;
+    struct link *lists[] = {&front->connections, &front->timed, &front->woken,  &front->asleep,  &front->closed,    &front->ready,     &front->resumed,
                             &front->silent, &front->holding, &front->next_turn, &front->long_reads};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
         list_init(lists[i]);
@@ -403,6 +417,16 @@ static void *create(const struct front_setup *setup)
 static void destroy(void *front)
 {
     access_free(&((struct etcd_front *)front)->access);
+}
+
+static void stop(void *state)
+{
+    struct etcd_front *front = state;
+    for (struct link *link = front->connections.next; link != &front->connections; link = link->next) {
+        struct etcd_connection *connection = LINK_OWNER(link, struct etcd_connection, link);
+        if (connection->wire != NULL && connection->wire->stop != NULL && !connection->closing)
+            connection->wire->stop(connection);
+    }
 }
 
 static void figures(const void *state, struct front_figure out[FRONT_FIGURES_MAX])
@@ -419,7 +443,10 @@ const struct front_kind etcd_front_kind = {
     .name = "etcd",
     .group = NAMES_GROUP,
     .service = NAMES_SERVICE,
-    .port = {"etcd-port", "PORT", NULL, "the port for etcd's v3 API, on the host of --listen"},
+    .port = {"etcd-port", "PORT", NULL, "the port for etcd's v3 API"},
+    .host = {"etcd-host", "HOST", NULL,
+             "the address on which the ports for etcd's API listen (default: the host of --listen)"},
+    .lists_nodes = true,
     /* Clients of gRPC offer only h2, so one that offers both wants JSON. */
     .tls = {.port = {"etcd-tls-port", "PORT", NULL,
                      "the port for etcd's v3 API with TLS; a client's certificate names its user"},
@@ -436,11 +463,16 @@ const struct front_kind etcd_front_kind = {
                                          "how many revisions the cluster keeps; older ones are compacted. With 0, only "
                                          "clients compact"},
                 [ETCD_OPTION_TOKEN_TTL] = {"etcd-token-ttl", "SECONDS", "300",
-                                           "how long the token from a login at this node is valid for new calls"}},
+                                           "how long a login's token stays valid at this node after its last use"},
+                [ETCD_OPTION_REQUEST_BYTES] = {"etcd-max-request-bytes", "N", "1572864",
+                                               "the size of the largest request of etcd's API"},
+                [ETCD_OPTION_OPERATIONS] = {"etcd-max-txn-ops", "N", "128",
+                                            "the most operations or compares in one list of a Txn"}},
     .connections_max = ETCD_CONNECTIONS_MAX,
     .check = check,
     .create = create,
     .destroy = destroy,
+    .stop = stop,
     .turn = turn,
     .next_ns = next_ns,
     .figures = figures,

@@ -8,7 +8,8 @@
  *     long_read.h     responses with many keys, which are read in steps
  *     json/           the transport for JSON, over HTTP/1.1
  *     etcd_cluster.c, lock/      the methods of Cluster and Maintenance, and of Lock and Election
- *     auth/           login, and rights on keys
+ *     auth/           login, rights on keys, and the methods for users and roles
+ *     operating/      probes, metrics and snapshots
  *     etcd_client.c   its client in the simulator */
 #ifndef LOCKSTEP_ETCD_ETCD_FRONT_H
 #define LOCKSTEP_ETCD_ETCD_FRONT_H
@@ -18,9 +19,17 @@
 #include "access/service_group.h"
 #include "front/etcd/auth/token.h"
 #include "front/etcd/etcd_call.h"
+#include "front/etcd/operating/metrics.h"
 
 enum { ETCD_CONNECTIONS_MAX = 4096 };
-enum { ETCD_OPTION_PROTOCOL, ETCD_OPTION_PROGRESS, ETCD_OPTION_HISTORY, ETCD_OPTION_TOKEN_TTL };
+enum {
+    ETCD_OPTION_PROTOCOL,
+    ETCD_OPTION_PROGRESS,
+    ETCD_OPTION_HISTORY,
+    ETCD_OPTION_TOKEN_TTL,
+    ETCD_OPTION_REQUEST_BYTES,
+    ETCD_OPTION_OPERATIONS
+};
 
 struct etcd_connection;
 
@@ -34,6 +43,8 @@ struct etcd_wire {
     void (*fill)(struct etcd_connection *connection);
     /* The client sends no more. NULL: the connection is closed once its present output has left. */
     void (*input_over)(struct etcd_connection *connection);
+    /* The node is stopping. May be NULL. */
+    void (*stop)(struct etcd_connection *connection);
     /* Closes its calls and frees `state`. */
     void (*close)(struct etcd_connection *connection);
 };
@@ -68,20 +79,25 @@ struct etcd_connection {
     int64_t silent_since_ns;
     uint64_t turn;     /* of the front, in which the last of its output left */
     size_t turn_bytes; /* that left in that turn */
-    struct link ready, resumed, silent;
+    struct link link, ready, resumed, silent;
 };
 
 struct etcd_front {
     struct access access;
     struct service_group group;
-    const char *const *values;          /* of its options */
+    const char *const *values; /* of its options */
+    size_t request_bytes_max, operations_max;
+    struct front_surroundings surroundings;
     struct buffer command;              /* for a method to compose a command in; empty whenever `take` begins */
     struct buffer reply, response;      /* of a read of the own copy; the response that is being encoded */
     struct link woken, asleep, closed;  /* calls */
     struct link ready, resumed, silent; /* connections; the last owe bytes, the longest silent first */
     struct link holding;                /* the large holds, the longest without progress first */
     struct link next_turn;              /* connections that are ready, but have had their share of this turn */
-    struct link long_reads;             /* the oldest first */
+    struct link connections;
+    struct link timed;      /* calls with deadlines, */
+    int64_t deadline_ns;    /* and when they are next looked through */
+    struct link long_reads; /* the oldest first */
     uint64_t turn;
     uint32_t connection_count;
     bool starved;       /* a response or request has been dropped since memory became short */
@@ -104,6 +120,7 @@ struct etcd_front {
     const int64_t *cluster_history; /* front_setup.etcd_history */
     uint64_t history_index;         /* of the copy, when the length of its history was last looked at */
     uint64_t requests, errors;      /* messages that clients have sent; their calls that have failed */
+    struct etcd_metrics metrics;
 };
 
 static inline int64_t etcd_wall_ns(const struct etcd_front *front)

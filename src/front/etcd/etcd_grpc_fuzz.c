@@ -146,8 +146,8 @@ static void start_front(struct heap *heap)
 {
     static const char *values[FRONT_OPTIONS_MAX];
     static struct known_user anybody;
-    static const struct users users = {
-        .keeper.take_place = take_place, .list = &anybody, .count = 1, .confirmed = true};
+    static struct known_user *known[] = {&anybody};
+    static const struct users users = {.keeper.take_place = take_place, .list = known, .count = 1, .confirmed = true};
     anybody = (struct known_user){.name = span_string(USER_DEFAULT), .text = span_string(USER_DEFAULT_TEXT)};
     anybody.selectors = user_selectors(anybody.text);
     for (size_t i = 0; i < FRONT_OPTIONS_MAX; i++)

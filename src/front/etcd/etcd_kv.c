@@ -1,4 +1,5 @@
 /* The methods of KV. Each request becomes one command of the name service, which makes all checks. */
+#include "front/etcd/etcd_front.h"
 #include "front/etcd/long_read.h"
 #include "service/names/names_request.h"
 
@@ -82,6 +83,20 @@ static void compose_txn(struct composing *composing, const Etcdserverpb__TxnRequ
         else
             composing->has_empty_operation = true;
     }
+}
+
+/* What etcd compares with its limit: the longest list, and what a nested Txn adds to that. */
+static size_t operations_of(const Etcdserverpb__TxnRequest *request)
+{
+    size_t longest = request->n_success > request->n_failure ? request->n_success : request->n_failure, nested = 0;
+    for (size_t i = 0; i < request->n_success + request->n_failure; i++) {
+        const Etcdserverpb__RequestOp *op = i < request->n_success ? request->success[i]
+                                                                   : request->failure[i - request->n_success];
+        size_t own = op->request_case == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN ? operations_of(op->request_txn)
+                                                                                       : 0;
+        nested = own > nested ? own : nested;
+    }
+    return nested + (request->n_compare > longest ? request->n_compare : longest);
 }
 
 /* ---- responses ---- */
@@ -174,6 +189,11 @@ static void respond_to_update(struct etcd_call *call, struct names_answer *answe
 static void take_operation(struct etcd_call *call, const ProtobufCMessage *request)
 {
     struct composing composing = {.writer = names_begin_kv(&call->front->command)};
+    size_t operations = request->descriptor == &etcdserverpb__txn_request__descriptor
+                            ? operations_of((const void *)request)
+                            : 0;
+    if (operations > NAMES_TXN_OPS_MAX)
+        names_write_long_lists(&composing.writer);
     if (request->descriptor == &etcdserverpb__range_request__descriptor)
         compose_range(&composing, (const Etcdserverpb__RangeRequest *)request);
     else if (request->descriptor == &etcdserverpb__put_request__descriptor)
@@ -184,7 +204,9 @@ static void take_operation(struct etcd_call *call, const ProtobufCMessage *reque
         compose_txn(&composing, (const Etcdserverpb__TxnRequest *)request);
     enum etcd_asking reading = composing.serializable && !composing.linearizable ? ETCD_READ_HERE : ETCD_READ;
     bool composed = names_end(&composing.writer);
-    if (composing.has_empty_operation)
+    if (operations > call->front->operations_max)
+        etcd_call_fail(call, NAMES_TOO_MANY_OPS);
+    else if (composing.has_empty_operation)
         etcd_call_fail(call, NAMES_KEY_NOT_FOUND); /* as etcd does */
     else if (composing.writer.writes)
         etcd_call_ask_composed(call, composed, ETCD_UPDATE, respond_to_update);

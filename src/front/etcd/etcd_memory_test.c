@@ -549,6 +549,9 @@ static void delete_one_and_compact(void)
         machine->bench->now_ns += 50 * NS_PER_MS;
         machine_settle(machine);
     }
+    machine->wall_ahead_ns += NAMES_GRACE_MS * NS_PER_MS;
+    machine->bench->now_ns += 400 * NS_PER_MS;
+    machine_settle(machine);
     pass_a_second();
 }
 
@@ -608,8 +611,8 @@ static int set_up(void **state)
     (void)state;
     static const char *values[FRONT_OPTIONS_MAX];
     static struct known_user anybody;
-    static const struct users users = {
-        .keeper.take_place = take_place, .list = &anybody, .count = 1, .confirmed = true};
+    static struct known_user *known[] = {&anybody};
+    static const struct users users = {.keeper.take_place = take_place, .list = known, .count = 1, .confirmed = true};
     anybody = (struct known_user){.name = span_string(USER_DEFAULT), .text = span_string(USER_DEFAULT_TEXT)};
     anybody.selectors = user_selectors(anybody.text);
     for (size_t i = 0; i < FRONT_OPTIONS_MAX; i++)
@@ -617,7 +620,7 @@ static int set_up(void **state)
     machine = bench_machine(bench_create(1, protocol_find("raft"), &names_service), 1);
     machine->spec.group = 0;
     assert_int_equal(machine_start(machine, true), 0);
-    heap = heap_create_system(HEAP_BYTES);
+    heap = heap_create_system(HEAP_BYTES + sizeof(struct etcd_front));
     front = kind->create(&(struct front_setup){
         .access = {.heap = heap, .node = machine->node, .door = 2, .users = &users, .now_ns = machine->bench->now_ns},
         .values = values});

@@ -9,6 +9,9 @@ static const struct etcd_method *const tables[] = {
     etcd_auth_methods,
     etcd_lock_methods,
     etcd_load_methods,
+    etcd_user_methods,
+    etcd_health_methods,
+    etcd_snapshot_methods,
 };
 
 const struct etcd_method *etcd_method_find(struct span path)

@@ -34,6 +34,7 @@ struct grpc_stream {
     const struct etcd_method *method;
     struct buffer token, unknown_path;
     size_t header_bytes;
+    int64_t timeout_ns; /* negative: none */
     bool is_post, is_grpc, needs_leader;
 
     struct etcd_call *call; /* NULL: the headers are not whole yet, or were refused */

@@ -249,6 +249,15 @@ static void fill(struct etcd_connection *connection)
     }
 }
 
+/* The calls that have begun are still answered. The client makes its others at another node. */
+static void stop(struct etcd_connection *connection)
+{
+    struct grpc_session *session = connection->state;
+    int32_t last = nghttp2_session_get_last_proc_stream_id(session->http2);
+    connection->closing |= nghttp2_submit_goaway(session->http2, 0, last, NGHTTP2_NO_ERROR, NULL, 0) != 0;
+    etcd_connection_ready(connection);
+}
+
 static void close_session(struct etcd_connection *connection)
 {
     struct grpc_session *session = connection->state;
@@ -259,4 +268,4 @@ static void close_session(struct etcd_connection *connection)
 }
 
 const struct etcd_wire etcd_grpc_wire = {
-    .open = open_session, .receive = receive, .fill = fill, .close = close_session};
+    .open = open_session, .receive = receive, .fill = fill, .stop = stop, .close = close_session};

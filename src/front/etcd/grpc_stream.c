@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "base/number.h"
+#include "base/time.h"
 #include "front/etcd/etcd_memory.h"
 #include "front/etcd/grpc.h"
 
@@ -230,10 +231,10 @@ static void take_messages(struct grpc_stream *stream, struct span *rest)
         size_t size = grpc_prefix_size(rest->data);
         if (rest->data[0] != 0) {
             etcd_call_finish(call, GRPC_UNIMPLEMENTED, "grpc: compressed messages are not taken; turn compression off");
-        } else if (size > ETCD_MESSAGE_BYTES_MAX) {
+        } else if (size > call->front->request_bytes_max + ETCD_SLACK_BYTES) {
             char text[96];
-            snprintf(text, sizeof text, "grpc: received message larger than max (%zu vs. %d)", size,
-                     ETCD_MESSAGE_BYTES_MAX);
+            snprintf(text, sizeof text, "grpc: received message larger than max (%zu vs. %zu)", size,
+                     call->front->request_bytes_max + ETCD_SLACK_BYTES);
             etcd_call_finish(call, GRPC_RESOURCE_EXHAUSTED, text);
         } else if (size > ETCD_STRANGER_BYTES_MAX && !etcd_may_send_much(call)) {
             return;
@@ -337,7 +338,7 @@ struct grpc_stream *grpc_stream_open(struct grpc_session *session, int32_t id)
     struct grpc_stream *stream = heap_alloc(heap, sizeof *stream);
     if (stream == NULL)
         return NULL;
-    *stream = (struct grpc_stream){.session = session, .id = id};
+    *stream = (struct grpc_stream){.session = session, .id = id, .timeout_ns = -1};
     stream->token.heap = stream->unknown_path.heap = stream->message.heap = heap;
     stream->input.heap = stream->output.heap = stream->long_output.heap = heap;
     list_append(&session->streams, &stream->link);
@@ -347,6 +348,20 @@ struct grpc_stream *grpc_stream_open(struct grpc_session *session, int32_t id)
 static bool is(struct span text, const char *word)
 {
     return span_equal(text, span_string(word));
+}
+
+/* Up to eight digits and a unit. Negative: it is malformed, or too long to matter, and is ignored. */
+static int64_t timeout_of(struct span value)
+{
+    static const char units[] = "HMSmun";
+    static const int64_t unit_ns[] = {3600 * NS_PER_S, 60 * NS_PER_S, NS_PER_S, NS_PER_MS, NS_PER_US, 1};
+    const char *unit = value.size >= 2 && value.size <= 9 ? memchr(units, value.data[value.size - 1], 6) : NULL;
+    int64_t count = 0;
+    for (size_t i = 0; unit != NULL && i < value.size - 1; i++) {
+        unit = value.data[i] >= '0' && value.data[i] <= '9' ? unit : NULL;
+        count = 10 * count + (value.data[i] - '0');
+    }
+    return unit != NULL && count < INT64_MAX / 2 / unit_ns[unit - units] ? count * unit_ns[unit - units] : -1;
 }
 
 bool grpc_stream_header(struct grpc_stream *stream, struct span name, struct span value)
@@ -359,6 +374,8 @@ bool grpc_stream_header(struct grpc_stream *stream, struct span name, struct spa
         stream->is_post = is(value, "POST");
     } else if (is(name, "content-type")) {
         stream->is_grpc = value.size >= strlen(grpc) && memcmp(value.data, grpc, strlen(grpc)) == 0;
+    } else if (is(name, "grpc-timeout")) {
+        stream->timeout_ns = timeout_of(value);
     } else if (is(name, "hasleader")) {
         stream->needs_leader = is(value, "true");
     } else if (is(name, ":path") && (stream->method = etcd_method_find(value)) == NULL) {
@@ -371,11 +388,11 @@ bool grpc_stream_header(struct grpc_stream *stream, struct span name, struct spa
     return true;
 }
 
-/* A method that can be resumed streams, or waits in a queue. False: the node has too many such streams. */
+/* False: the node has too many such streams. */
 static bool count_if_lasting(struct grpc_stream *stream)
 {
     size_t size = STREAM_BYTES + stream->token.capacity;
-    if (stream->method->resume == NULL)
+    if (!etcd_method_lasts(stream->method))
         return true;
     stream->lasting = etcd_memory_take_lasting(stream->session->connection, size) ? size : 0;
     return stream->lasting > 0;
@@ -407,6 +424,7 @@ void grpc_stream_begin(struct grpc_stream *stream)
         stream->call->token = buffer_span(&stream->token);
         stream->call->connection = connection;
         stream->call->needs_leader = stream->needs_leader;
+        etcd_call_begin(stream->call, stream->timeout_ns);
     }
 }
 

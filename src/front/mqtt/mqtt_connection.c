@@ -428,7 +428,7 @@ static void time_out(struct mqtt_connection *connection)
 /* Subscribers that do not read must not keep the memory that the others need. */
 static void look_at(struct mqtt_connection *connection, bool wants_memory)
 {
-    bool users_changed = connection->front->users_version != connection->front->access->users->version;
+    bool users_changed = connection->front->revocations != connection->front->access->users->revocations;
     if (!mqtt_is_attached(connection) || !mqtt_has_user(connection))
         return;
     bool hoards = mqtt_review_output(connection, wants_memory);
@@ -458,7 +458,7 @@ static void sweep(struct mqtt_front *front, int64_t now_ns)
         first_ns = connection->deadline_ns < first_ns ? connection->deadline_ns : first_ns;
     }
     front->sweep_ns = first_ns > now_ns + SWEEP_NS ? first_ns : now_ns + SWEEP_NS;
-    front->users_version = front->access->users->version;
+    front->revocations = front->access->users->revocations;
     mqtt_watch_unread(front);
 }
 
@@ -474,7 +474,7 @@ void mqtt_connections_turn(struct mqtt_front *front, int64_t now_ns)
         resume(LINK_OWNER(link, struct mqtt_connection, paused));
     while (broker_link_has_room(front->link) && (link = list_take(&front->large)) != NULL)
         resume(LINK_OWNER(link, struct mqtt_connection, paused));
-    if (front->sweep_ns <= now_ns || front->users_version != front->access->users->version)
+    if (front->sweep_ns <= now_ns || front->revocations != front->access->users->revocations)
         sweep(front, now_ns);
     for (struct mqtt_connection *next; (next = mqtt_next_to_claim(front)) != NULL;) {
         mqtt_set_claim(next, mqtt_claim_needed(next));

@@ -134,7 +134,7 @@ struct mqtt_front {
     struct link restarted;  /* their patience begins anew in the next turn */
     int64_t retry_ns, sweep_ns;
     int64_t wall_ahead_ns; /* of the monotone clock, in the last turn */
-    uint64_t users_version;
+    uint64_t revocations;  /* of the users, at the last sweep */
 
     struct buffer inbound, outbound; /* for the properties or filters of one step, and of one packet */
     uint64_t requests, errors;       /* packets from clients; those that were refused, and connections that were cut */

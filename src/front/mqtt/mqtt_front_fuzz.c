@@ -139,8 +139,9 @@ static void record_denial(void *context, const struct outside_denial *denial)
 static void start_front(struct heap *heap)
 {
     static const char *const values[FRONT_OPTIONS_MAX] = {NULL, "3", "0"};
+    static struct known_user *known[] = {&anybody};
     static struct users users = {.keeper = {.take_place = take_place, .record_denial = record_denial},
-                                 .list = &anybody,
+                                 .list = known,
                                  .count = 1,
                                  .confirmed = true};
     anybody = (struct known_user){.name = span_string(USER_DEFAULT), .text = span_string(USER_DEFAULT_TEXT)};

@@ -69,7 +69,7 @@ static bool user_is_on(const struct mqtt_connection *connection)
 {
     const struct mqtt_front *front = connection->front;
     const struct known_user *user = connection->place.user;
-    return user != NULL && (front->users_version == front->access->users->version || user_has_flag(user->text, "on"));
+    return user != NULL && (front->revocations == front->access->users->revocations || user_has_flag(user->text, "on"));
 }
 
 bool mqtt_may_leave_will(const struct mqtt_connection *connection)
@@ -114,9 +114,7 @@ static bool knows_users(struct mqtt_connection *connection)
     struct access *access = connection->front->access;
     if (!connection->asks_for_users) {
         struct buffer command = {.heap = access->heap};
-        uint8_t version[USERS_VERSION_SIZE];
-        store_u64(version, access->users->version);
-        connection->asks_for_users = access_compose(&command, OP_USERS, &(struct span){version, sizeof version}, 1) &&
+        connection->asks_for_users = users_question(access->users, &command) &&
                                      ask_begin(access, &(struct ask){.read = true,
                                                                      .command = buffer_span(&command),
                                                                      .done = users_read,

@@ -92,7 +92,8 @@ static bool take_place(void *context, struct outside_place *place, const char *a
 static int set_up(void **state)
 {
     static const char *const values[FRONT_OPTIONS_MAX] = {NULL, "10", "0"};
-    static struct users users = {.keeper.take_place = take_place, .list = &anybody, .count = 1, .confirmed = true};
+    static struct known_user *known[] = {&anybody};
+    static struct users users = {.keeper.take_place = take_place, .list = known, .count = 1, .confirmed = true};
     (void)state;
     anybody = (struct known_user){.name = span_string(USER_DEFAULT), .text = span_string(USER_DEFAULT_TEXT)};
     memset(&rig, 0, sizeof rig);

@@ -1,6 +1,7 @@
 /* The fronts of a real node and their ports (host_internal.h). The first is RESP, which host.c makes; the others run
  * where an option gives them a port. */
 #include <errno.h>
+#include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
@@ -23,10 +24,27 @@ _Static_assert((int)FRONT_KINDS_MAX + (int)FRONT_SUBJECTS_MAX <= (int)NODE_FRONT
 
 /* ---- before anything is written ---- */
 
-static int address_of(const struct real_host *host, uint32_t port, struct socket_address *out, char *why,
-                      size_t why_size)
+enum { LISTEN_SIZE = 300 };
+
+/* As "host:port", of which only the host counts. */
+static const char *listen_of(const struct real_host *host, uint32_t place, char out[LISTEN_SIZE])
 {
-    int status = socket_address_resolve(host->options.listen, out, why, why_size);
+    const char *own = host->options.fronts[place].host;
+    if (own == NULL || own[0] == '\0')
+        return host->options.listen;
+    snprintf(out, LISTEN_SIZE, strchr(own, ':') != NULL && own[0] != '[' ? "[%s]:1" : "%s:1", own);
+    return out;
+}
+
+static int address_of(const struct real_host *host, uint32_t place, uint32_t port, struct socket_address *out,
+                      char *why, size_t why_size)
+{
+    char room[LISTEN_SIZE];
+    const char *listen = listen_of(host, place, room);
+    int status = socket_address_resolve(listen, out, why, why_size);
+    if (status != OK && listen == room)
+        snprintf(why, why_size, "--%s %s: expected an address or a name of this machine, without a port",
+                 front_kind_at(place)->host.name, host->options.fronts[place].host);
     socket_address_set_port(out, (uint16_t)port);
     return status;
 }
@@ -52,13 +70,13 @@ static bool close_if_open(int fd)
 }
 
 /* Can that port be opened? 0 stands for a closed one. */
-static int check_port(const struct real_host *host, const struct front_option *option, uint32_t port, bool streams,
-                      bool datagrams, char *why, size_t why_size)
+static int check_port(const struct real_host *host, uint32_t place, const struct front_option *option, uint32_t port,
+                      bool streams, bool datagrams, char *why, size_t why_size)
 {
     struct socket_address address;
     if (port == 0)
         return OK;
-    int status = address_of(host, port, &address, why, why_size);
+    int status = address_of(host, place, port, &address, why, why_size);
     if (status == OK && streams && !close_if_open(socket_bind(&address)))
         status = port_failed(option, &address, "TCP", why, why_size);
     if (status == OK && datagrams && !close_if_open(datagram_bind(&address)))
@@ -82,9 +100,10 @@ static int check_front(const struct real_host *host, uint32_t place, char *why, 
     }
     if (host->only_checks)
         return OK;
-    int status = check_port(host, &kind->port, options->port, kind->accept != NULL, kind->datagram != NULL, why,
+    int status = check_port(host, place, &kind->port, options->port, kind->accept != NULL, kind->datagram != NULL, why,
                             why_size);
-    return status == OK ? check_port(host, &kind->tls.port, options->tls_port, true, false, why, why_size) : status;
+    return status == OK ? check_port(host, place, &kind->tls.port, options->tls_port, true, false, why, why_size)
+                        : status;
 }
 
 static bool is_wanted(const struct host_options *options, uint32_t place)
@@ -141,6 +160,35 @@ static int64_t read_clock(void *context)
     return clock_monotone_ns();
 }
 
+static void log_for_front(void *context, const char *sentence)
+{
+    report(&((struct real_host *)context)->report, REPORT_NOTICE, "%s", sentence);
+}
+
+static const struct durations *disk_writes(void *context)
+{
+    return &real_disk_counters(((struct real_host *)context)->disk)->writes;
+}
+
+static uint64_t resident_bytes(void *context)
+{
+    struct front_process process;
+    (void)context;
+    process_look(&process);
+    return process.resident_bytes;
+}
+
+/* A port on all addresses is also on the one that the node tells anyway. */
+static void tell_host(struct real_host *host, const struct front_kind *kind, const struct socket_address *address)
+{
+    const struct sockaddr_in *four = (const struct sockaddr_in *)&address->storage;
+    const struct sockaddr_in6 *six = (const struct sockaddr_in6 *)&address->storage;
+    if (address->storage.ss_family == AF_INET && four->sin_addr.s_addr != INADDR_ANY)
+        node_set_front_host(host->node, kind->name, span_of(&four->sin_addr, sizeof four->sin_addr));
+    else if (address->storage.ss_family == AF_INET6 && !IN6_IS_ADDR_UNSPECIFIED(&six->sin6_addr))
+        node_set_front_host(host->node, kind->name, span_of(&six->sin6_addr, sizeof six->sin6_addr));
+}
+
 static int open_ports(struct real_host *host, uint32_t place, char *why, size_t why_size)
 {
     struct open_front front = host->fronts[host->front_count - 1];
@@ -148,10 +196,12 @@ static int open_ports(struct real_host *host, uint32_t place, char *why, size_t 
     const struct users *guard = host_guard(host);
     uint16_t plain = (uint16_t)host->options.fronts[place].port, tls = (uint16_t)host->options.fronts[place].tls_port;
     struct socket_address address, tls_address;
-    int status = address_of(host, plain, &address, why, why_size);
+    char room[LISTEN_SIZE];
+    const char *listen = listen_of(host, place, room);
+    int status = address_of(host, place, plain, &address, why, why_size);
     if (status == OK && front.kind->accept != NULL) {
-        status = clients_create(&ports->clients, &host->loop, host->node, front, &host->report, host->options.listen,
-                                guard, why, why_size);
+        status = clients_create(&ports->clients, &host->loop, host->node, front, &host->report, listen, guard, why,
+                                why_size);
         if (status == OK)
             clients_share_limits(ports->clients, front_users(host->front),
                                  connections_allowed(place, descriptors_before(&host->options, place)));
@@ -166,6 +216,8 @@ static int open_ports(struct real_host *host, uint32_t place, char *why, size_t 
         (ports->datagrams = datagram_open(&host->loop, &address, front, guard)) == NULL)
         status = port_failed(&front.kind->port, &address, "UDP", why, why_size);
     node_set_front_ports(host->node, front.kind->name, plain, tls);
+    if (status == OK && listen == room && front.kind->lists_nodes)
+        tell_host(host, front.kind, &address);
     struct span subjects[FRONT_SUBJECTS_MAX];
     for (uint32_t i = front.kind->subjects != NULL ? front.kind->subjects(front.state, subjects) : 0; i-- > 0;)
         node_set_front_subject(host->node, front.kind->name, subjects[i]);
@@ -200,7 +252,8 @@ static int open_front(struct real_host *host, uint32_t place, char *why, size_t 
                                            .clock_ns = read_clock},
                                 .values = host->options.fronts[place].values,
                                 .shared_protocol = host_fronts_protocol(host, kind->group),
-                                .etcd_history = cluster_settings_etcd_history(host->front)};
+                                .etcd_history = cluster_settings_etcd_history(host->front),
+                                .surroundings = {host, log_for_front, disk_writes, resident_bytes}};
     if (getrandom(setup.secret, sizeof setup.secret, 0) != (ssize_t)sizeof setup.secret) {
         heap_destroy_system(heap);
         snprintf(why, why_size, "the system gives no random bytes for the front of --%s", kind->port.name);
@@ -273,6 +326,17 @@ void host_fronts_stop(struct real_host *host)
         if (at->datagrams != NULL)
             datagram_stop(at->datagrams);
     }
+    for (const struct open_front *at = host->fronts; at < host->fronts + host->front_count; at++)
+        if (at->kind->stop != NULL)
+            at->kind->stop(at->state);
+}
+
+bool host_fronts_are_stopping(const struct real_host *host)
+{
+    for (const struct open_front *at = host->fronts; at < host->fronts + host->front_count; at++)
+        if (at->kind->is_stopping != NULL && at->kind->is_stopping(at->state))
+            return true;
+    return false;
 }
 
 bool host_fronts_have_unsent(const struct real_host *host)

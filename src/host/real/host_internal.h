@@ -226,6 +226,7 @@ void host_fronts_receive(struct real_host *host);
 uint32_t host_fronts_flush(struct real_host *host);
 /* Takes no new connections and no new requests. */
 void host_fronts_stop(struct real_host *host);
+bool host_fronts_are_stopping(const struct real_host *host);
 bool host_fronts_have_unsent(const struct real_host *host);
 /* In this order. The loop must run once more before the last. */
 void host_fronts_close_ports(struct real_host *host);

@@ -25,7 +25,7 @@ static bool owes_answers(const struct real_host *host)
     /* The node asks for things itself too, which nobody waits for. Only the connections of RESP are handed over. */
     bool closes_clients = host->front_count > 1 || (!host->hands_over && front_counters(host->front)->clients > 0);
     return closes_clients && clock_monotone_ns() < host->stop_by_ns - longer_ns(host) &&
-           node_awaits_answers(host->node);
+           (node_awaits_answers(host->node) || host_fronts_are_stopping(host));
 }
 
 static void enter(struct real_host *host, enum stop_step step, int64_t patience_ns)

@@ -21,7 +21,7 @@
 #include "host/real/host_internal.h"
 #include "host/real/kept_users.h"
 
-enum { FILE_BYTES_MAX = 8 << 20 };
+enum { FILE_BYTES_MAX = 128 << 20 };
 
 /* ---- whole files. NULL, or why not. ---- */
 
@@ -35,7 +35,7 @@ static const char *read_open(int fd, struct buffer *out)
         if (size < 0 || !buffer_append(out, piece, (size_t)size))
             return strerror(size < 0 ? errno : ENOMEM);
         if (out->size > FILE_BYTES_MAX)
-            return "it is over the limit of 8 MiB";
+            return "it is over the limit of 128 MiB";
     }
     return NULL;
 }

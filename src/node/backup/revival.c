@@ -147,6 +147,15 @@ const char *revival_apply(struct revival *revival, const struct stream_delivery 
     return failure(member, true);
 }
 
+const char *revival_execute(struct revival *revival, struct span command, int64_t time_ns, struct buffer *reply)
+{
+    struct member *member = revival->member;
+    struct delivery delivery = {.time_ns = time_ns, .level = member->sessions.level};
+    if (command_open(command, &delivery.command))
+        member->service->deliver(member->service_self, &delivery, &(struct service_out){.reply = reply});
+    return failure(member, true);
+}
+
 void revival_give_up_round(struct revival *revival)
 {
     member_marker_give_up(revival->member);

@@ -28,6 +28,9 @@ void revival_free(struct revival *revival);
 const char *revival_load(struct revival *revival, struct span bytes);
 const char *revival_apply(struct revival *revival, const struct stream_delivery *delivery);
 
+/* Has the service of one without a base execute an update that no node has ordered. Returns as above. */
+const char *revival_execute(struct revival *revival, struct span command, int64_t time_ns, struct buffer *reply);
+
 /* For a stream that ends within a round of markers: executes what that round holds back. */
 void revival_give_up_round(struct revival *revival);
 

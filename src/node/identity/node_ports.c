@@ -52,6 +52,46 @@ void node_front_ports_told(struct node *node, struct peer *from, const struct no
     note_front(&starts_of(node, from)->fronts, *ports);
 }
 
+static uint32_t subject_number(const char *front, struct span subject)
+{
+    return crc32c(front_number(front), subject.data, subject.size);
+}
+
+static uint32_t host_number(const char *front, size_t size, size_t half)
+{
+    return subject_number(front, span_of((const uint8_t[]){0, (uint8_t)size, (uint8_t)half}, 3));
+}
+
+void node_set_front_host(struct node *node, const char *front, struct span address)
+{
+    uint8_t bytes[16] = {0};
+    memcpy(bytes, address.data, address.size);
+    for (size_t half = 0; 8 * half < address.size; half++)
+        note_front(&identity_of(node)->fronts,
+                   (struct node_front_ports){host_number(front, address.size, half), load_u32(bytes + 8 * half),
+                                             load_u32(bytes + 8 * half + 4)});
+}
+
+/* As "host:". False: the front has none of its own. */
+static bool print_host(const struct front_ports *fronts, const char *front, char out[NODE_FRONT_ADDRESS_SIZE])
+{
+    size_t size = front_place(fronts, host_number(front, 4, 0)) < fronts->count ? 4 : 16;
+    uint8_t bytes[16];
+    for (size_t half = 0; 8 * half < size; half++) {
+        uint32_t place = front_place(fronts, host_number(front, size, half));
+        if (place == fronts->count)
+            return false;
+        store_u32(bytes + 8 * half, fronts->list[place].plain);
+        store_u32(bytes + 8 * half + 4, fronts->list[place].tls);
+    }
+    if (size == 4)
+        snprintf(out, NODE_FRONT_ADDRESS_SIZE, "%u.%u.%u.%u:", bytes[0], bytes[1], bytes[2], bytes[3]);
+    for (size_t i = 0, at = 0; size == 16 && i < size; i += 2)
+        at += (size_t)snprintf(out + at, NODE_FRONT_ADDRESS_SIZE - at, "%c%x%s", i == 0 ? '[' : ':',
+                               (unsigned)(bytes[i] << 8 | bytes[i + 1]), i == 14 ? "]:" : "");
+    return true;
+}
+
 bool node_front_address(struct node *node, uint32_t id, const char *front, bool tls, char out[NODE_FRONT_ADDRESS_SIZE])
 {
     const struct peer *peer = id != node->options->id ? node_peer_of(node, id) : NULL;
@@ -60,16 +100,13 @@ bool node_front_address(struct node *node, uint32_t id, const char *front, bool 
         return false;
     const struct front_ports *fronts = peer != NULL ? &starts_of(node, peer)->fronts : &identity_of(node)->fronts;
     uint32_t place = front_place(fronts, front_number(front));
+    char own[NODE_FRONT_ADDRESS_SIZE];
+    const char *usual = peer != NULL ? peer->client_address : node->options->client_address;
     if (place < fronts->count)
-        node_address_with_port(peer != NULL ? peer->client_address : node->options->client_address,
+        node_address_with_port(print_host(fronts, front, own) ? own : usual,
                                (uint16_t)(tls ? fronts->list[place].tls : fronts->list[place].plain), out,
                                NODE_FRONT_ADDRESS_SIZE);
     return out[0] != '\0';
-}
-
-static uint32_t subject_number(const char *front, struct span subject)
-{
-    return crc32c(front_number(front), subject.data, subject.size);
 }
 
 void node_set_front_subject(struct node *node, const char *front, struct span subject)

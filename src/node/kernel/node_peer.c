@@ -268,8 +268,10 @@ bool node_drops_for_all(struct node *node, const uint32_t *to, uint32_t count, s
         if (peer == NULL || (peer->connected ? has_room(node, peer, size) : peer->on_demand))
             return false;
     }
-    for (uint32_t i = 0; i < count; i++)
-        node_peer_of(node, to[i])->dropped += node_peer_of(node, to[i])->connected;
+    for (uint32_t i = 0; i < count; i++) {
+        struct peer *peer = node_peer_of(node, to[i]);
+        ++*(peer->connected ? &peer->dropped : &peer->contact.unsent);
+    }
     return true;
 }
 
@@ -349,6 +351,8 @@ static void send_to_peer(struct node *node, struct peer *peer, struct span messa
     if (!peer->connected) {
         if (peer->on_demand)
             node_send_later(node, peer, message);
+        else
+            peer->contact.unsent++;
         return;
     }
     peer->needed_ns = node->now_ns;

@@ -91,7 +91,7 @@ static int on_head(llhttp_t *parser)
     request->has_head = true;
     if (parser->http_major != 1)
         return fail(request, HTTP_STATUS_HTTP_VERSION_NOT_SUPPORTED);
-    if ((parser->flags & F_CONTENT_LENGTH) != 0 && parser->content_length > HTTP_BODY_BYTES_MAX)
+    if ((parser->flags & F_CONTENT_LENGTH) != 0 && parser->content_length > request->body_size_max)
         return fail(request, HTTP_STATUS_PAYLOAD_TOO_LARGE);
     return 0;
 }
@@ -100,7 +100,7 @@ static int on_body(llhttp_t *parser, const char *data, size_t size)
 {
     struct http_request *request = parser->data;
     request->body_size += size;
-    if (request->body_size > HTTP_BODY_BYTES_MAX)
+    if (request->body_size > request->body_size_max)
         return fail(request, HTTP_STATUS_PAYLOAD_TOO_LARGE);
     return request->drops_body ? 0 : keep(request, &request->body, data, size);
 }
@@ -124,7 +124,7 @@ void http_request_init(struct http_request *request, struct heap *heap, size_t h
                                                .on_headers_complete = on_head,
                                                .on_body = on_body,
                                                .on_message_complete = on_end};
-    *request = (struct http_request){.head_size_max = head_size_max};
+    *request = (struct http_request){.head_size_max = head_size_max, .body_size_max = HTTP_BODY_BYTES_MAX};
     request->target.heap = request->authorization.heap = request->host.heap = heap;
     request->body.heap = request->name.heap = request->value.heap = heap;
     llhttp_init(&request->parser, HTTP_REQUEST, &settings);
@@ -198,7 +198,9 @@ void http_request_clear(struct http_request *request)
     buffer_free(&request->body);
     buffer_free(&request->name);
     buffer_free(&request->value);
+    size_t body_size_max = request->body_size_max;
     http_request_init(request, request->body.heap, request->head_size_max);
+    request->body_size_max = body_size_max;
 }
 
 const char *http_status_text(enum llhttp_status status)

@@ -14,8 +14,8 @@ struct http_request {
     struct buffer target, authorization, host, body;
     struct buffer name, value; /* of the header that is being read */
     size_t head_size, head_size_max;
-    size_t body_size;
-    bool after_return; /* the last byte of the head was a carriage return */
+    size_t body_size, body_size_max; /* the second begins as HTTP_BODY_BYTES_MAX, and the owner may change it */
+    bool after_return;               /* the last byte of the head was a carriage return */
     bool begun, has_head, whole;
     bool drops_body;      /* the owner sets this: the rest of the body is read, but not kept */
     bool awaits_continue; /* the client has sent Expect: 100-continue. The owner answers it, and resets this */

@@ -86,7 +86,7 @@ static enum names_error compact(struct names_call *call)
         return NAMES_COMPACTED;
     if (revision > numbers->revision)
         return NAMES_FUTURE_REVISION;
-    numbers->compacted = revision;
+    names_compact(call->names, revision);
     names_sweep(call->names);
     return NAMES_OK;
 }
@@ -118,6 +118,7 @@ static void raise_revision(struct names *names, int64_t least)
 {
     struct names_numbers *numbers = &names->state.numbers;
     numbers->compacted = numbers->revision = least > numbers->revision + 2 ? least : numbers->revision + 2;
+    names_keep_from(names, numbers->compacted);
 }
 
 static bool is_loadable(const struct names_kv *kv, int64_t revision)
@@ -170,6 +171,7 @@ static enum names_error refound(struct names_call *call)
 static enum names_error tick(struct names *names)
 {
     names_leases_expire(names);
+    names_grace_tick(names);
     if (names_needs_sweep(names))
         names_sweep(names);
     return NAMES_OK;
@@ -185,7 +187,7 @@ static enum names_error grant(struct names_call *call)
 
 static enum names_error execute(struct names_call *call, uint16_t op)
 {
-    if (call->argument.rest.size > NAMES_REQUEST_BYTES_MAX)
+    if (call->argument.rest.size > (call->names->takes_steps ? NAMES_REQUEST_BYTES_MAX : NAMES_OLD_REQUEST_BYTES_MAX))
         return NAMES_TOO_LARGE;
     switch (op) {
     case NAMES_OP_KV:
@@ -249,9 +251,10 @@ static void after_update(struct names *names, struct service_out *out)
     names_clock_plan(names);
     names_give_way(names);
     row_store_updated(&names->store);
-    out->tick_at_ns = names_needs_sweep(names)                                          ? numbers->seen_ms * NS_PER_MS
-                      : numbers->due_ms != 0 && numbers->due_ms < INT64_MAX / NS_PER_MS ? numbers->due_ms * NS_PER_MS
-                                                                                        : SERVICE_NO_TICK;
+    int64_t due_ms = names_needs_sweep(names) ? numbers->seen_ms : names_grace_ends_ms(names);
+    if (numbers->due_ms != 0 && numbers->due_ms < due_ms)
+        due_ms = numbers->due_ms;
+    out->tick_at_ns = due_ms < INT64_MAX / NS_PER_MS ? due_ms * NS_PER_MS : SERVICE_NO_TICK;
 }
 
 static void deliver(void *self, const struct delivery *delivery, struct service_out *out)
@@ -299,7 +302,11 @@ static void *create(struct heap *heap, const struct group_spec *spec)
     struct names *names = heap_alloc(heap, sizeof *names);
     if (names == NULL)
         return NULL;
-    *names = (struct names){.step_bytes = STEP_BYTES, .record.heap = heap, .sought.heap = heap, .plain_key.heap = heap};
+    *names = (struct names){.step_bytes = STEP_BYTES,
+                            .grace_ms = rule_is_off(spec, SAFEGUARD_NAMES_COMPACTED) ? 0 : NAMES_GRACE_MS,
+                            .record.heap = heap,
+                            .sought.heap = heap,
+                            .plain_key.heap = heap};
     row_store_init(&names->store, &layout, heap, spec, &names->state.numbers, names->state.rows);
     return names;
 }

@@ -74,8 +74,10 @@ enum names_error {
 enum {
     NAMES_TXN_OPS_MAX = 128,    /* in each list of a Txn; a nested Txn has what the longest list above it leaves */
     NAMES_TXN_STEPS_MAX = 4096, /* operations and compares of one command, nested ones included */
-    NAMES_REQUEST_BYTES_MAX = 4 << 20,
-    NAMES_TTL_MIN = 2, /* seconds; a shorter lease is granted with this */
+    NAMES_REQUEST_BYTES_MAX = 11 << 20,
+    NAMES_OLD_REQUEST_BYTES_MAX = 4 << 20, /* below LEVEL_STEPS */
+    NAMES_TTL_MIN = 2,                     /* seconds; a shorter lease is granted with this */
+    NAMES_GRACE_MS = 30000, /* for which compacted history is kept at least, unless its memory is needed */
     NAMES_SIGNER_SIZE = 32,
     NAMES_SIGNERS_MAX = 512, /* one more displaces the one that was added longest ago */
 };
@@ -100,6 +102,7 @@ enum names_relation { NAMES_EQUAL, NAMES_GREATER, NAMES_LESS, NAMES_NOT_EQUAL };
 enum names_target { NAMES_VERSION, NAMES_CREATE, NAMES_MOD, NAMES_VALUE, NAMES_LEASE };
 
 enum names_kind { NAMES_RANGE = 1, NAMES_PUT, NAMES_DELETE, NAMES_TXN };
+enum { NAMES_LONG_LISTS = 0x7f }; /* names_write_long_lists */
 
 struct names_range {
     struct span key, end;
@@ -146,9 +149,7 @@ struct names_watch {
     uint32_t bytes;
     bool prev_kv, no_put, no_delete;
     bool in_steps; /* the piece may end inside a revision that is much larger than that */
-    /* The watch began before `from` was compacted. A pending deletion has kept the history from its revision on, so
-     * the watch may still read that. */
-    bool goes_on;
+    bool goes_on;  /* the watch began before `from` was compacted, so it may read what is kept for NAMES_GRACE_MS */
     uint64_t skip; /* from such a piece; the next one goes on there, and ends with that revision at the latest */
 };
 enum { NAMES_PASSED_BYTES = 16 };

@@ -1,16 +1,11 @@
 /* Reading the events of a range from a revision on. */
 #include "service/names/names_state.h"
 
-/* The compacted revision, as far as this watch is concerned. Nothing is freed while a deletion is pending. A revision
- * without a change was set by a restore or an import, which ends every watch. */
-static int64_t compacted_for(struct names *names, const struct names_watch *watch)
+/* The compacted revision, as far as this watch is concerned. */
+static int64_t compacted_for(const struct names *names, const struct names_watch *watch)
 {
     int64_t compacted = names->state.numbers.compacted;
-    int64_t pending = watch->goes_on && watch->from <= compacted ? names_first_pending(names, 0) : INT64_MAX;
-    if (pending > compacted || (names_first_pending(names, compacted) != compacted &&
-                                names_history_rank(names, compacted) == names_history_rank(names, compacted + 1)))
-        return compacted;
-    return pending - 1;
+    return watch->goes_on && watch->from <= compacted ? names_kept(names) : compacted;
 }
 
 static void add_event(struct names_call *call, bool with_previous, const struct names_change *change)

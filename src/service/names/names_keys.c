@@ -498,7 +498,7 @@ void names_commit(struct names *names)
 
 /* ---- compaction ----
  *
- * Versions that ended at or below the compacted revision can no longer be read. The changes of that revision itself
+ * Versions that ended at or below the revision names_kept can no longer be read. The changes of that revision itself
  * stay in HISTORY, because a watch may begin there. Pending deletions come first, since they still insert into both
  * rows. */
 
@@ -509,11 +509,12 @@ bool names_needs_sweep(struct names *names)
     uint64_t count = items_count(history), swept = (uint64_t)numbers->swept;
     if (names_has_pending(names))
         return true;
-    if (count == 0 || numbers->compacted <= 0)
+    int64_t kept = count > 0 && numbers->compacted > 0 ? names_kept(names) : 0;
+    if (kept <= 0)
         return false;
     int64_t oldest = (int64_t)item_key_number(items_at(history, 0).key, 0, 8);
-    if (oldest != numbers->compacted)
-        return oldest < numbers->compacted;
+    if (oldest != kept)
+        return oldest < kept;
     return swept < count && (int64_t)item_key_number(items_at(history, swept).key, 0, 8) == oldest;
 }
 
@@ -525,7 +526,8 @@ void names_sweep(struct names *names)
     }
     struct names_numbers *numbers = &names->state.numbers;
     struct items *past = names_row(names, ROW_PAST), *history = names_row(names, ROW_HISTORY);
-    uint64_t swept = (uint64_t)numbers->swept, end = names_history_rank(names, numbers->compacted + 1), rank;
+    int64_t kept = names_kept(names);
+    uint64_t swept = (uint64_t)numbers->swept, end = names_history_rank(names, kept + 1), rank;
     end = end < swept + SWEEP_CHANGES ? end : swept + SWEEP_CHANGES;
     struct items_cursor cursor = items_from(history, swept);
     for (struct item item; swept < end && items_next(&cursor, &item); swept++) {
@@ -536,7 +538,7 @@ void names_sweep(struct names *names)
         if (items_search(past, &sought, &rank, NULL))
             items_erase(past, rank, 1);
     }
-    uint64_t gone = names_history_rank(names, numbers->compacted);
+    uint64_t gone = names_history_rank(names, kept);
     gone = gone < swept ? gone : swept;
     if (gone > 0)
         items_erase(history, 0, gone);

@@ -43,10 +43,15 @@ static bool has_too_much_history(struct names_call *call, enum row_room room, ui
                                             names->state.numbers.seen_ms) != ROOM_LACKING;
 }
 
-static void halve_history(struct names_numbers *numbers)
+/* What is compacted already goes first. */
+static void halve_history(struct names *names)
 {
-    numbers->compacted = numbers->revision -
-                         (numbers->revision - (numbers->compacted > 0 ? numbers->compacted : 0)) / 2;
+    struct names_numbers *numbers = &names->state.numbers;
+    int64_t kept = names_kept(names), half = numbers->revision - (numbers->revision - (kept > 0 ? kept : 0)) / 2;
+    if (kept == numbers->compacted)
+        numbers->compacted = half;
+    else
+        names_keep_from(names, half < numbers->compacted ? half : numbers->compacted);
 }
 
 /* Have the nodes taken back memory that the history still holds? */
@@ -60,7 +65,7 @@ static bool owes_history(struct names *names)
 void names_give_way(struct names *names)
 {
     if (owes_history(names) && !names_needs_sweep(names))
-        halve_history(&names->state.numbers);
+        halve_history(names);
 }
 
 /* A command also waits for a compaction that is still freeing memory. It does not ask for what is being given back. */
@@ -73,7 +78,7 @@ bool names_has_room(struct names_call *call, uint64_t bytes)
                              ? ROOM_COMING
                              : row_store_room(&names->store, needed, call->delivery->index, now_ms);
     if (has_too_much_history(call, room, needed) && !names_needs_sweep(names))
-        halve_history(&names->state.numbers);
+        halve_history(names);
     call->deferred = room != ROOM_THERE && call->may_wait && (room == ROOM_COMING || names_needs_sweep(names));
     if (room == ROOM_THERE)
         row_store_accepted(&names->store, now_ms);

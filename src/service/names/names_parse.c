@@ -147,7 +147,11 @@ static bool list_collides(const struct names_step *steps, uint32_t *at, uint32_t
 enum names_error names_parse(struct names *names, struct wire *argument)
 {
     names->step_count = 0;
-    enum names_error error = read_operation(&(struct parser){names, argument}, NAMES_TXN_OPS_MAX);
+    bool is_long = names->takes_steps && argument->rest.size > 0 && argument->rest.data[0] == NAMES_LONG_LISTS;
+    if (is_long)
+        (void)wire_u8(argument);
+    enum names_error error = read_operation(&(struct parser){names, argument},
+                                            is_long ? NAMES_TXN_STEPS_MAX : NAMES_TXN_OPS_MAX);
     if (argument->bad || (error == NAMES_OK && !wire_is_used_up(argument)))
         return NAMES_MALFORMED;
     for (uint32_t i = 0; error == NAMES_OK && i < names->step_count; i++) {

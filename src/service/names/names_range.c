@@ -283,7 +283,7 @@ enum names_error names_piece(struct names_call *call)
         return NAMES_MALFORMED;
     if (names_is_before(names_present(names), moment))
         return NAMES_FUTURE_REVISION;
-    if (moment.revision <= names->state.numbers.compacted)
+    if (moment.revision <= names_kept(names))
         return NAMES_COMPACTED;
     struct names_walk walk = names_walk(names, range.key, range.end, moment), surveyed = walk;
     int64_t count;

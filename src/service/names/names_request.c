@@ -101,6 +101,11 @@ void names_write_delete(struct names_writer *writer, const struct names_delete *
     add_bytes(writer, deletion->end);
 }
 
+void names_write_long_lists(struct names_writer *writer)
+{
+    add_u8(writer, NAMES_LONG_LISTS);
+}
+
 void names_write_txn(struct names_writer *writer, const struct names_txn *txn)
 {
     add_u8(writer, NAMES_TXN);

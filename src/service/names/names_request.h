@@ -3,7 +3,7 @@
  *
  * Numbers are little-endian, and `bytes` is a u32 size and that many bytes. The one argument of each command is:
  *
- *     KV            operation
+ *     KV            perhaps u8 NAMES_LONG_LISTS, operation
  *     COMPACT       i64 revision
  *     LEASE_GRANT   i64 id, i64 ttl
  *     LEASE_REVOKE  i64 id, and perhaps i64 revision
@@ -72,6 +72,8 @@ struct names_writer {
 
 /* Exactly one operation follows. A nested Txn stands in its parent's list, followed at once by all its own parts. */
 struct names_writer names_begin_kv(struct buffer *out);
+/* Before that operation, from LEVEL_STEPS on: NAMES_TXN_OPS_MAX does not apply. */
+void names_write_long_lists(struct names_writer *writer);
 void names_write_range(struct names_writer *writer, const struct names_range *range);
 void names_write_put(struct names_writer *writer, const struct names_put *put);
 void names_write_delete(struct names_writer *writer, const struct names_delete *deletion);

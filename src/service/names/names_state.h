@@ -14,6 +14,7 @@
  *                0, NOTE_DEAD_LEASE              change, i64 id (names_pending.c)
  *                0, NOTE_RUN, first key          change, i64 count (names_pending.c)
  *                0, NOTE_SIGNER, number          public key (names_signers.c)
+ *                0, NOTE_GRACE                   i64 revision, i64 revision, i64 time (names_grace.c)
  *     GRANTS     node                            struct memory_grant
  *
  * A *change* is named by its revision and its number within that revision. A *record* is create_revision, mod_revision,
@@ -30,7 +31,7 @@
 
 enum names_row { ROW_KEYS, ROW_PAST, ROW_HISTORY, ROW_LEASES, ROW_DEADLINES, ROW_ATTACHED, ROW_GRANTS, ROW_COUNT };
 enum change_kind { CHANGE_CREATED, CHANGE_REPLACED, CHANGE_DELETED };
-enum names_note { NOTE_DEAD_LEASE, NOTE_RUN, NOTE_SIGNER };
+enum names_note { NOTE_DEAD_LEASE, NOTE_RUN, NOTE_SIGNER, NOTE_GRACE };
 
 /* The replicated state beside the rows. All fields are i64, and a checkpoint has them in this order. */
 struct names_numbers {
@@ -57,6 +58,7 @@ struct names {
 
     /* The work of one step. It is counted in bytes, and each key that is looked at counts as some. Tests lower it. */
     uint64_t step_bytes;
+    int64_t grace_ms;       /* NAMES_GRACE_MS, unless a test has changed it */
     bool takes_steps;       /* the group has LEVEL_STEPS */
     uint64_t deleted_bytes; /* the work of the present command's deletions so far */
 
@@ -253,6 +255,17 @@ struct names_runs {
     struct span first, last; /* keys of the present run */
 };
 bool names_runs_have(const struct names *names, struct names_runs *runs, struct span key);
+
+/* ---- names_grace.c ---- */
+
+/* The revision from which the history is still there. It is not above the compacted one. */
+int64_t names_kept(const struct names *names);
+/* Lets the history before that revision go now. What else is compacted gets a new grace. */
+void names_keep_from(struct names *names, int64_t revision);
+void names_compact(struct names *names, int64_t revision);
+/* When a tick is to call the second; INT64_MAX: never. */
+int64_t names_grace_ends_ms(const struct names *names);
+void names_grace_tick(struct names *names);
 
 /* ---- names_range.c ---- */
 

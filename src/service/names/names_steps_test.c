@@ -162,15 +162,16 @@ static void check_other_watches_go_on(void)
     assert_int_equal(only_event(&other), revision);
     assert_int_equal(only_event(&concerned), 0);
 
+    names->grace_ms = 1;
     assert_true(names_compose_compact(&rig.command, revision));
     (void)deliver(false);
     assert_true(names_compose_events(&rig.command, &other));
     assert_int_equal(rig_deliver(&rig, true).error, NAMES_COMPACTED);
     other.goes_on = other.prev_kv = true;
+    rig.delivery.time_ns += NS_PER_S; /* the grace lasts while the deletion is pending */
+    rig_tick(&rig);
+    assert_true(names_has_pending(names));
     assert_int_equal(only_event(&other), revision);
-    other.from -= 2;
-    assert_true(names_has_pending(names) && names_compose_events(&rig.command, &other));
-    assert_int_equal(rig_deliver(&rig, true).error, NAMES_COMPACTED);
 }
 
 static void watches_of_other_keys_pass_a_pending_range(void **state)

@@ -13,7 +13,7 @@
 #include "base/time.h"
 #include "service/names/names_answer.h"
 #include "service/names/names_request.h"
-#include "service/names/names_rules.h"
+#include "service/names/names_state.h"
 
 struct rig {
     struct group_spec spec;
@@ -36,6 +36,7 @@ static inline void rig_open(struct rig *rig, const char *const *rules_off)
     rig->command.heap = rig->reply.heap = rig->outer_heap;
     rig->self = names_service.create(rig->heap, &rig->spec);
     assert_non_null(rig->self);
+    ((struct names *)rig->self)->grace_ms = 0;
 }
 
 static inline void rig_close(struct rig *rig)

@@ -1,4 +1,5 @@
-/* The users as items of an own row: name, record (kv_users.h). */
+/* The users as items of an own row: name, record (kv_users.h). From LEVEL_MANY_USERS on, another row lists the latest
+ * changes, as a version and a name each, so that a front need not read all users after each. */
 #include "service/users/kv_users.h"
 
 #include "service/kv/kv_value.h"
@@ -33,15 +34,57 @@ uint64_t kv_users_version(void *self)
     return items_count(&row.items) > 0 ? item_key_number(items_at(&row.items, 0).key, 0, USERS_VERSION_SIZE) : 0;
 }
 
-static void finish_change(struct kv_value *users)
+static bool takes_many(const struct kv *kv)
+{
+    return kv->level == 0 || kv->level >= LEVEL_MANY_USERS;
+}
+
+static struct item_key version_key(uint64_t version)
+{
+    struct item_key key = {0};
+    item_key_add(&key, version, USERS_VERSION_SIZE);
+    return key;
+}
+
+/* It keeps about as many changes as there are users. An empty name forgets all earlier ones. */
+static void note_change(const struct kv_value *users, struct span name)
+{
+    enum { CHANGES_MIN = 64 };
+    if (!takes_many(users->kv))
+        return;
+    struct kv_value changes = kv_value_own(users->kv, "users-changes");
+    struct item_key key = version_key(kv_users_version(users->kv) + 1);
+    uint64_t rank, count = items_count(&changes.items),
+                   kept = name.size > 0 ? CHANGES_MIN + items_count(&users->items) : 0;
+    key.tail = name;
+    if (count > kept)
+        items_erase(kv_value_edit(&changes), 0, count - kept);
+    if (!items_search(&changes.items, &key, &rank, NULL))
+        items_insert(kv_value_edit(&changes), rank, &key, span_string(""));
+    kv_value_done(&changes, NULL);
+}
+
+void kv_users_changed(struct kv_value *users)
 {
     kv_value_done(users, NULL);
-    struct item_key version = {0};
-    item_key_add(&version, kv_users_version(users->kv) + 1, USERS_VERSION_SIZE);
+    struct item_key version = version_key(kv_users_version(users->kv) + 1);
     struct kv_value row = kv_value_own(users->kv, "users-version");
     items_clear(kv_value_edit(&row));
     items_insert(kv_value_edit(&row), 0, &version, span_string(""));
     kv_value_done(&row, NULL);
+}
+
+static struct span record_of(const struct kv_value *users, struct span name)
+{
+    struct item user;
+    uint64_t rank;
+    return items_search(&users->items, &(struct item_key){.tail = name}, &rank, &user) ? user.value : (struct span){0};
+}
+
+struct span kv_users_text(const struct kv_value *users, struct span name)
+{
+    struct span text = span_from(record_of(users, name), USERS_VERSION_SIZE);
+    return text.size == 0 && span_equal(name, span_string(USER_DEFAULT)) ? span_string(USER_DEFAULT_TEXT) : text;
 }
 
 /* `text` has at most USER_SIZE_MAX bytes. Who is there already keeps its birth. */
@@ -69,18 +112,67 @@ static size_t list_size_without(const struct kv_value *users, struct span name)
     return size;
 }
 
+/* A row counts a little more for an item than a list does. */
+static bool has_room(const struct kv_value *users, struct span name, struct span text)
+{
+    if (!takes_many(users->kv))
+        return list_size_without(users, name) + users_listed_size(name, text) <= USERS_FEW_BYTES;
+    uint64_t listed = items_bytes(&users->items) + 2 * ARGUMENT_HEADER_SIZE * items_count(&users->items);
+    return USERS_VERSION_SIZE + text.size <= record_of(users, name).size ||
+           listed + users_listed_size(name, text) <= USERS_BYTES_MAX;
+}
+
+bool kv_users_store(struct kv_call *call, struct kv_value *users, struct span name, struct span text)
+{
+    if (!has_room(users, name, text))
+        return !kv_call_failed(call, takes_many(call->kv) ? "ERR " USERS_TOO_LARGE
+                                                          : "ERR all users together would be over the limit of 1 MiB");
+    if (items_count(&users->items) == 0)
+        put(users, span_string(USER_DEFAULT), span_string(USER_DEFAULT_TEXT));
+    put(users, name, text);
+    note_change(users, name);
+    return true;
+}
+
+bool kv_users_remove(struct kv_value *users, struct span name)
+{
+    uint64_t rank;
+    if (!items_search(&users->items, &(struct item_key){.tail = name}, &rank, NULL))
+        return false;
+    items_erase(kv_value_edit(users), rank, 1);
+    note_change(users, name);
+    return true;
+}
+
+/* False: they are not all listed. The oldest version there may have lost some of its changes. */
+static bool find_changes(const struct kv_value *changes, struct span asked, uint64_t version, uint64_t *rank)
+{
+    if (asked.size != USERS_VERSION_SIZE + 1 || !takes_many(changes->kv) || load_u64(asked.data) > version)
+        return false;
+    struct item_key next = version_key(load_u64(asked.data) + 1);
+    (void)items_search(&changes->items, &next, rank, NULL);
+    return *rank > 0 || load_u64(asked.data) == version;
+}
+
 void kv_users(struct kv_call *call)
 {
     uint8_t version[USERS_VERSION_SIZE];
     store_u64(version, kv_users_version(call->kv));
-    struct kv_value users = kv_value_own(call->kv, "users");
-    bool known = span_equal(kv_call_next(call), span_of(version, sizeof version));
+    struct kv_value users = kv_value_own(call->kv, "users"), changes = kv_value_own(call->kv, "users-changes");
+    struct span asked = kv_call_next(call);
+    uint64_t rank = 0;
+    bool known = span_equal(asked, span_of(version, sizeof version));
+    bool only_changes = find_changes(&changes, asked, load_u64(version), &rank);
     struct buffer table;
     buffer_init(&table, call->reply->heap);
-    bool whole = buffer_append(&table, version, sizeof version);
-    struct items_cursor cursor = items_from(&users.items, 0);
-    for (struct item user; whole && !known && items_next(&cursor, &user);)
-        whole = command_argument(&table, user.key) && command_argument(&table, user.value);
+    bool whole = buffer_append(&table, version, sizeof version) &&
+                 (!only_changes || command_argument(&table, span_string("")));
+    struct items_cursor cursor = only_changes ? items_from(&changes.items, rank) : items_from(&users.items, 0);
+    for (struct item item; whole && !known && items_next(&cursor, &item);) {
+        struct span name = span_from(item.key, only_changes ? USERS_VERSION_SIZE : 0);
+        whole = command_argument(&table, name) &&
+                command_argument(&table, only_changes ? record_of(&users, name) : item.value);
+    }
     if (!kv_call_failed(call, whole ? NULL : KV_ERROR_MEMORY))
         kv_call_bulk(call, buffer_span(&table));
     buffer_free(&table);
@@ -106,28 +198,16 @@ void kv_users_set(struct kv_call *call)
 {
     struct user_draft draft = {.all_channels = kv_argument_is(kv_call_next(call), "allchannels"),
                                .before_redis_8 = !kv_has_redis_8(call->kv),
+                               .before_roles = !takes_many(call->kv),
                                .before_consistency = call->kv->level != 0 && call->kv->level < LEVEL_CONSISTENCY};
     struct span name = kv_call_next(call);
     if (kv_call_failed(call, user_name_check(name) != NULL || call->argc - 2 > USER_RULES_MAX ? KV_ERROR_SYNTAX : NULL))
         return;
     struct kv_value users = kv_value_own(call->kv, "users");
-    struct item old;
-    uint64_t rank;
-    if (items_search(&users.items, &(struct item_key){.tail = name}, &rank, &old))
-        user_draft_begin(&draft, span_from(old.value, USERS_VERSION_SIZE));
-    else
-        user_draft_begin(&draft, span_string(span_equal(name, span_string(USER_DEFAULT)) ? USER_DEFAULT_TEXT : ""));
-    if (!apply_rules(call, &draft))
+    user_draft_begin(&draft, kv_users_text(&users, name));
+    if (!apply_rules(call, &draft) || !kv_users_store(call, &users, name, span_of(draft.bytes, draft.size)))
         return;
-    struct span text = span_of(draft.bytes, draft.size);
-    if (list_size_without(&users, name) + users_listed_size(name, text) > USERS_BYTES_MAX) {
-        kv_call_error(call, "ERR " USERS_TOO_LARGE);
-        return;
-    }
-    if (items_count(&users.items) == 0)
-        put(&users, span_string(USER_DEFAULT), span_string(USER_DEFAULT_TEXT));
-    put(&users, name, text);
-    finish_change(&users);
+    kv_users_changed(&users);
     kv_call_ok(call);
 }
 
@@ -141,21 +221,18 @@ void kv_users_delete(struct kv_call *call)
     }
     struct kv_value users = kv_value_own(call->kv, "users");
     int64_t count = 0;
-    for (uint64_t rank; kv_call_more(call);) {
-        if (items_search(&users.items, &(struct item_key){.tail = kv_call_next(call)}, &rank, NULL)) {
-            items_erase(kv_value_edit(&users), rank, 1);
-            count++;
-        }
-    }
+    while (kv_call_more(call))
+        count += kv_users_remove(&users, kv_call_next(call));
     if (count > 0)
-        finish_change(&users);
+        kv_users_changed(&users);
     kv_call_count(call, count);
 }
 
 void kv_users_load(struct kv_call *call)
 {
     struct span list = kv_call_next(call);
-    if (kv_call_failed(call, users_count(list) == 0 ? "ERR malformed list of users" : NULL))
+    bool is_list = users_count(list) > 0 && (takes_many(call->kv) || list.size <= USERS_FEW_BYTES);
+    if (kv_call_failed(call, is_list ? NULL : "ERR malformed list of users"))
         return;
     struct kv_value users = kv_value_own(call->kv, "users");
     uint64_t count = 0;
@@ -166,7 +243,8 @@ void kv_users_load(struct kv_call *call)
     }
     if (items_count(&users.items) > count)
         items_erase(kv_value_edit(&users), count, items_count(&users.items) - count);
-    finish_change(&users);
+    note_change(&users, (struct span){0});
+    kv_users_changed(&users);
     kv_call_ok(call);
 }
 

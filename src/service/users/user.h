@@ -5,7 +5,7 @@
  *
  *      on nopass              flags
  *      #5e88… #a665…          SHA-256 of its passwords
- *      maxrate=100            limits, and last its consistency level
+ *      maxrate=100            limits, its consistency level, and last the rules for etcd's port (user_roles.h)
  *      ~app:* %R~shared:*     keys
  *      &news.*                channels
  *      -@all +@read -keys     commands: the last rule that covers one decides
@@ -43,6 +43,8 @@ struct span user_line(struct span text, unsigned place);
 struct span user_selectors(struct span text);
 bool user_next_selector(struct span *selectors, struct selector *out);
 bool user_next_word(struct span *line, struct span *out);
+/* False: it does not begin with that, and stays as it is. */
+bool user_take_prefix(struct span *text, const char *prefix);
 bool user_has_flag(struct span text, const char *flag);
 
 const char *user_limit_name(enum user_limit limit);
@@ -78,6 +80,7 @@ struct user_draft {
     const char *(*check_command)(struct span rule);
     bool before_redis_8;     /* the group is below LEVEL_REDIS_8, where members refuse "alldbs" */
     bool before_consistency; /* the same of LEVEL_CONSISTENCY and "consistency=" */
+    bool before_roles;       /* and of LEVEL_MANY_USERS and the rules of user_roles.h */
     bool overflows;
     size_t size;
     uint8_t bytes[USER_SIZE_MAX];
@@ -94,6 +97,10 @@ void user_rule_error(struct text *out, struct span rule, const char *why);
 
 /* ---- user_judge.c ---- */
 
+struct user_names {
+    struct span user, client;
+};
+
 /* A command without its (container's) name. */
 struct user_request {
     const struct command_spec *spec;
@@ -101,6 +108,8 @@ struct user_request {
     struct span encoded; /* the arguments, unless there is a function for them; 1 is the first */
     struct span (*argument)(const void *context, uint32_t place);
     const void *context;
+    /* What ${username} and ${clientid} stand for in patterns of channels. NULL: they are plain text. */
+    const struct user_names *names;
 };
 
 /* Where all selectors deny, the last of these is told. */

@@ -124,11 +124,42 @@ static struct denial judge_keys(struct span rules, const struct user_request *re
 
 /* ---- channels ---- */
 
-static bool allows_channel(struct span rules, struct span channel, bool is_pattern)
+/* A name stands for one level of a topic, and only for itself. */
+static bool add_name(struct text *pattern, struct span name)
+{
+    for (size_t i = 0; i < name.size; i++) {
+        if (memchr("/+#", name.data[i], 3) != NULL)
+            return false;
+        text_add(pattern, memchr("*?[]\\^-", name.data[i], 7) != NULL ? "\\" : "");
+        text_add_bytes(pattern, (const char *)name.data + i, 1);
+    }
+    return name.size > 0;
+}
+
+static bool matches_with_names(struct span pattern, struct span channel, const struct user_names *names)
+{
+    char room[2 * USER_SIZE_MAX];
+    struct text filled = text_begin(room, sizeof room);
+    for (bool good = true; pattern.size > 0;) {
+        if (user_take_prefix(&pattern, "${username}"))
+            good = add_name(&filled, names->user);
+        else if (user_take_prefix(&pattern, "${clientid}"))
+            good = add_name(&filled, names->client);
+        else
+            text_add_bytes(&filled, (const char *)span_take(&pattern, 1), 1);
+        if (!good || filled.length + 1 == sizeof room)
+            return false;
+    }
+    return kv_glob_match(span_of(room, filled.length), channel);
+}
+
+static bool allows_channel(struct span rules, struct span channel, bool is_pattern, const struct user_names *names)
 {
     for (struct span rule; user_next_word(&rules, &rule);) {
         struct span pattern = span_from(rule, 1);
-        if (is_all(pattern) || (is_pattern ? span_equal(pattern, channel) : kv_glob_match(pattern, channel)))
+        if (names != NULL && memchr(rule.data, '{', rule.size) != NULL
+                ? matches_with_names(pattern, channel, names)
+                : is_all(pattern) || (is_pattern ? span_equal(pattern, channel) : kv_glob_match(pattern, channel)))
             return true;
     }
     return false;
@@ -140,7 +171,7 @@ static struct denial judge_channels(struct span rules, const struct user_request
     bool subscribes = op == OP_SUBSCRIBE || op == OP_PSUBSCRIBE || op == OP_SSUBSCRIBE;
     uint32_t count = subscribes ? request->argc : op == OP_PUBLISH || op == OP_SPUBLISH;
     for (struct walk walk = {.request = *request}; walk.place < count && walk_on(&walk);)
-        if (!allows_channel(rules, walk.word, op == OP_PSUBSCRIBE))
+        if (!allows_channel(rules, walk.word, op == OP_PSUBSCRIBE, request->names))
             return (struct denial){DENIED_CHANNEL, walk.place, walk.word};
     return (struct denial){0};
 }
@@ -188,7 +219,7 @@ bool user_may_use_key(struct span selectors, const struct command_spec *spec, un
 bool user_may_hear(struct span selectors, struct span channel, bool is_pattern)
 {
     for (struct selector selector; user_next_selector(&selectors, &selector);)
-        if (allows_channel(selector.channels, channel, is_pattern))
+        if (allows_channel(selector.channels, channel, is_pattern, NULL))
             return true;
     return false;
 }

@@ -1,5 +1,5 @@
 /* The rules of ACL SETUSER, as edits of a user's text (user.h). Errors are those that clients of Redis 7.2 expect. */
-#include "service/users/user.h"
+#include "service/users/user_roles.h"
 
 enum { KEYS_LINE, CHANNELS_LINE, COMMANDS_LINE, SELECTOR_LINES };
 
@@ -250,7 +250,10 @@ static const char *write_limits(struct user_draft *draft, enum user_limit chosen
         text_add(&line, " " USER_CONSISTENCY);
         consistency_print(&line, level, ":");
     }
-    return set_line(draft, USER_LIMITS, words);
+    struct span old = line_of(draft, USER_LIMITS);
+    old.size -= draft->before_roles ? 0 : roles_rules(text_of(draft)).size;
+    replace(draft, old, words, nothing);
+    return NULL;
 }
 
 static const char *set_limit(struct user_draft *draft, enum user_limit chosen, struct span digits)
@@ -268,6 +271,24 @@ static const char *set_consistency(struct user_draft *draft, struct span name)
     struct consistency level;
     return consistency_parse(name, &level) ? write_limits(draft, USER_LIMIT_COUNT, 0, level)
                                            : "A consistency level is default, " CONSISTENCY_EXPECTED;
+}
+
+/* The rules stand in the order of their subjects, and each subject has one. */
+static const char *change_etcd_rule(struct user_draft *draft, struct span rule, bool removes)
+{
+    const char *why = roles_rule_check(rule, removes);
+    if (why != NULL)
+        return why;
+    struct span subject = removes ? rule : roles_rule_subject(rule), part = end_of(line_of(draft, USER_LIMITS));
+    for (struct span rules = roles_rules(text_of(draft)), word; user_next_word(&rules, &word);) {
+        int order = span_compare(roles_rule_subject(word), subject);
+        if (order >= 0) {
+            part = span_of(word.data - 1, order == 0 ? word.size + 1 : 0);
+            break;
+        }
+    }
+    replace(draft, part, removes ? "" : " ", removes ? nothing : rule);
+    return NULL;
 }
 
 static const char *reset(struct user_draft *draft)
@@ -302,6 +323,10 @@ static const char *apply(struct user_draft *draft, struct span rule)
     struct span head = {rule.data, sizeof USER_CONSISTENCY - 1};
     if (!draft->before_consistency && rule.size >= head.size && command_word_is(head, USER_CONSISTENCY))
         return set_consistency(draft, span_from(rule, head.size));
+    struct span rest = rule;
+    bool removes = user_take_prefix(&rest, ROLES_REMOVAL);
+    if (!draft->before_roles && roles_is_rule(rest))
+        return change_etcd_rule(draft, rest, removes);
     return apply_to_selector(draft, USER_SELECTORS, rule);
 }
 

@@ -50,6 +50,12 @@ bool user_next_word(struct span *line, struct span *out)
     return out->size > 0;
 }
 
+bool user_take_prefix(struct span *text, const char *prefix)
+{
+    size_t size = strlen(prefix);
+    return text->size >= size && memcmp(text->data, prefix, size) == 0 && span_take(text, size) != NULL;
+}
+
 bool user_has_flag(struct span text, const char *flag)
 {
     for (struct span line = user_line(text, USER_FLAGS), word; user_next_word(&line, &word);)

@@ -462,7 +462,7 @@ void new_cluster_write(const struct new_cluster_wish *wish, struct revival *firs
     if (cluster.refounding.directory.shard_count > 0)
         require_protocol_for_shards(&cluster);
     if (wish->later_names != NULL)
-        write_group(&cluster, add_later_names(&cluster, wish->later_names), NULL);
+        write_group(&cluster, add_later_names(&cluster, wish->later_names), wish->later_names_state);
     snprintf(own.protocol, sizeof own.protocol, "%s", cluster.refounding.protocol->name);
     write_group(&cluster, &own, first); /* last, for its state holds the others' members */
     write_remaining_groups(&cluster);

@@ -16,6 +16,7 @@ struct new_cluster_wish {
     struct span predecessor; /* the text of that file (predecessor.h); empty: the former cluster is left alone */
     /* Of a name service that the former cluster has created after these states; NULL: none is known. */
     const struct group_origin *later_names;
+    struct revival *later_names_state; /* which is freed after use; NULL: it begins empty */
     /* As command_bytes_max in revival_memory. */
     uint64_t former_command_bytes_max;
 };

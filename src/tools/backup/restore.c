@@ -3,6 +3,7 @@
 #include "tools/backup/backup_time.h"
 #include "tools/backup/new_cluster.h"
 #include "tools/backup/series.h"
+#include "tools/backup/snapshot_restore.h"
 #include "tools/cli.h"
 #include "service/names/names.h"
 
@@ -223,6 +224,8 @@ static int restore(int argc, char **argv)
     if (count == 0 || wish.cluster.data == NULL)
         subcommand_refuse(&cli_restore, "name one backup, and a new directory with --data");
     moving_begin_small("restore");
+    if (count == 1 && snapshot_restore(argv[1], &wish.cluster, wish.at_ns != LATEST))
+        return CLI_OK;
     const struct backup_paths paths = backup_paths_of(argv + 1, count, &wish.secret);
     struct series *series = series_open(&paths, true, 0);
     secret_read(&wish.secret);
@@ -263,4 +266,5 @@ const struct subcommand cli_restore = {
         "Writes the data directories of a new cluster; FILE may be - for standard input. Run it once, and\n"
         "move each directory to its machine: two runs make two clusters. No running cluster is needed or changed.\n"
         "Keys keep their deadlines, so those that have passed meanwhile expire at the start.\n"
-        "Of a backup in pieces, name any K or more. In directories of backups, it finds the file that has the time."};
+        "Of a backup in pieces, name any K or more. In directories of backups, it finds the file that has the time.\n"
+        "FILE may also be what `etcdctl snapshot save` has got from lockstep."};

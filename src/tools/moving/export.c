@@ -11,7 +11,9 @@
 #include "tools/backup/pieces/secret.h"
 #include "tools/cli.h"
 #include "tools/moving/batch.h"
+#include "tools/moving/etcd/etcd_export.h"
 #include "tools/moving/export_value.h"
+#include "tools/secrets.h"
 #include "host/real/durable.h"
 #include "node/backup/archive.h"
 #include "service/kv/kv.h"
@@ -19,6 +21,9 @@
 enum { SCAN_COUNT = 200 };
 
 struct exporting {
+    const char *to;
+    struct reach to_reach;
+    bool replace;
     struct remote remote;
     enum export_target target;
     bool only_strings; /* the cluster is below LEVEL_TYPES, and has no DUMP */
@@ -193,16 +198,32 @@ static void write_database(struct exporting *exporting, int64_t db)
     }
 }
 
+static int export_to_etcd(struct exporting *exporting)
+{
+    struct source to = {.reach = &exporting->to_reach, .patience_ns = exporting->remote.patience_ns};
+    bool is_etcd = strncmp(exporting->to, "etcd://", 7) == 0 || strncmp(exporting->to, "etcds://", 8) == 0;
+    const char *wrong = is_etcd ? source_parse_url(&to, exporting->to) : "takes etcd://[USER:PASSWORD@]HOST[:PORT]";
+    if (wrong != NULL)
+        subcommand_refuse(&cli_export, "--to %s", wrong);
+    secrets_hide_login(exporting->to);
+    secrets_forbid_dumps();
+    etcd_export(&to, exporting->replace);
+    return CLI_OK;
+}
+
 static int run(int argc, char **argv)
 {
     static const char *const heads[] = {
         [FOR_REDIS] = "REDIS0010", [FOR_VALKEY] = "VALKEY080", [FOR_REDIS_8] = "REDIS0014"};
     struct buffer bytes;
     struct exporting exporting = {.remote = REMOTE_USUAL, .writer.out = &bytes};
-    if (subcommand_read(&cli_export, &exporting, argc, argv) != 1)
-        subcommand_refuse(&cli_export, "name the file to write");
+    int count = subcommand_read(&cli_export, &exporting, argc, argv);
+    if (count != (exporting.to == NULL))
+        subcommand_refuse(&cli_export, "name either the file to write, or an etcd with --to");
     exporting.path = argv[1];
     moving_begin(cli_export.name);
+    if (exporting.to != NULL)
+        return export_to_etcd(&exporting);
     buffer_init(&bytes, moving_heap());
     remote_open(&exporting.remote);
     open_draft(&exporting);
@@ -226,16 +247,29 @@ static const struct option options[] = {
     {"for", 0, OPTION_WORD, "redis|valkey|redis8", OPTION_AT(struct exporting, target),
      .help = "who is to load the file; `redis` is Redis 7.0 or later, `valkey` is Valkey 9, whose files also hold the "
              "deadlines of fields, and `redis8` is Redis 8.8, whose files hold everything but queues"},
+    {"to", 0, OPTION_TEXT, "URL", OPTION_AT(struct exporting, to), 1,
+     .help = "copy etcd's keys and leases into a running etcd instead: etcd://[USER:PASSWORD@]HOST[:PORT], or etcds:// "
+             "for TLS. The password may also be in IMPORT_AUTH"},
+    {"to-cacert", 0, OPTION_TEXT, "FILE", OPTION_AT(struct exporting, to_reach.cacert), 1,
+     .help = "like --cacert, for the server of --to"},
+    {"to-cert", 0, OPTION_TEXT, "FILE", OPTION_AT(struct exporting, to_reach.cert), 1,
+     .help = "like --cert, for the server of --to"},
+    {"to-key", 0, OPTION_TEXT, "FILE", OPTION_AT(struct exporting, to_reach.key), 1,
+     .help = "like --key, for the server of --to"},
+    {"to-sni", 0, OPTION_TEXT, "NAME", OPTION_AT(struct exporting, to_reach.sni), 1,
+     .help = "like --sni, for the server of --to"},
+    {"replace", 0, OPTION_ON, NULL, OPTION_AT(struct exporting, replace),
+     .help = "delete all keys and leases of that etcd first"},
     REMOTE_OPTIONS(struct exporting),
     {0}};
 
 const struct subcommand cli_export = {
     "export",
-    "write a cluster's data to an RDB file",
+    "write a cluster's data to an RDB file, or etcd's keys to an etcd",
     run,
-    "FILE",
+    "[FILE]",
     .options = options,
     .about =
         "Writes all databases, deadlines and functions to a file that Redis and `lockstep import` load. Each value is\n"
         "whole, but keys are read one after another: stop the writers for a state of one instant. The cluster's\n"
-        "password is taken from REDISCLI_AUTH."};
+        "password is taken from REDISCLI_AUTH. With --to, -p and -a name the nodes' etcd ports."};

@@ -16,6 +16,7 @@
 #include "proto/admin.pb-c.h"
 #include "node/node_shards.h"
 #include "service/names/names_request.h"
+#include "service/users/user_roles.h"
 
 static const int64_t AGAIN_NS = 20 * NS_PER_MS;
 
@@ -68,7 +69,11 @@ static uint64_t users_stamp(const struct users *users)
 static uint64_t rights_stamp(const struct known_user *user)
 {
     static const uint64_t key[2];
-    return hash_keyed(key, user->selectors.data, user->selectors.size);
+    uint64_t stamp = hash_keyed(key, user->selectors.data, user->selectors.size);
+    struct span text;
+    for (struct range_holders holders = {0}; range_next_holder(user, &holders, &text);)
+        stamp = hash_mix(stamp, hash_keyed(key, roles_rules(text).data, roles_rules(text).size));
+    return stamp;
 }
 
 /* Clients open a stream again after GRPC_UNAVAILABLE, and then each of its watches is judged by the new rights. */
@@ -143,20 +148,21 @@ static enum etcd_verdict ask_of_leases(struct etcd_call *call, const struct need
 
 static void caught_up(const struct ask *ask, const struct answer *answer)
 {
-    (void)answer;
+    const struct users *users = ((struct etcd_call *)ask->context)->front->access.users;
+    if (answer->kind == ANSWER_VALUE)
+        users->keeper.hear(users->keeper.context, answer->bytes);
     etcd_call_release(ask->context);
     one_answered(ask->context);
 }
 
 /* After a linearizable read of `default`, this node's copy has all changes of users that were acknowledged before the
- * login. Without a leader or an answer, the copy is used as it is, as for Redis' AUTH. */
-static enum etcd_verdict catch_up(struct etcd_call *call)
+ * call. Without a leader or an answer, the copy is used as it is, as for Redis' AUTH. */
+enum etcd_verdict etcd_catch_up_users(struct etcd_call *call)
 {
     struct access *access = &call->front->access;
     struct buffer command = {.heap = access->heap};
-    struct span known = span_of(access->users->table.data, USERS_VERSION_SIZE);
     bool asked =
-        node_knows_orderer(access->node, 0) && access_compose(&command, OP_USERS, &known, 1) &&
+        node_knows_orderer(access->node, 0) && users_question(access->users, &command) &&
         ask_begin(access,
                   &(struct ask){.read = true, .command = buffer_span(&command), .done = caught_up, .context = call});
     buffer_free(&command);
@@ -175,9 +181,9 @@ static void take_authenticate(struct etcd_call *call, const ProtobufCMessage *me
     if (password.size > TOKEN_PASSWORD_SIZE_MAX) {
         etcd_call_finish(call, GRPC_INVALID_ARGUMENT,
                          "lockstep: a password for the etcd port may have at most 510 bytes");
-    } else if (login_answer(call, name, password)) {
+    } else if (!sender_is_shut_out(users, name) && login_answer(call, name, password)) {
         return;
-    } else if (!users_demand_login(users) && users_find(users, name) == NULL) {
+    } else if (!users_demand_etcd_login(users) && users_find(users, name) == NULL) {
         etcd_call_finish(call, GRPC_FAILED_PRECONDITION, "etcdserver: authentication is not enabled");
     } else {
         record(call, DENIED_LOGIN, name, span_string("Authenticate"));
@@ -192,7 +198,7 @@ static void take_auth_status(struct etcd_call *call, const ProtobufCMessage *mes
     Etcdserverpb__AuthStatusResponse response = ETCDSERVERPB__AUTH_STATUS_RESPONSE__INIT;
     (void)message;
     response.header = &header;
-    response.enabled = users_demand_login(users);
+    response.enabled = users_demand_etcd_login(users);
     response.authrevision = users->version;
     etcd_call_send(call, &response.base);
 }
@@ -258,18 +264,23 @@ static enum etcd_verdict judge_limits(struct etcd_call *call, struct known_user 
     return refuse(call, GRPC_RESOURCE_EXHAUSTED, text);
 }
 
+static bool is_of_auth(const struct etcd_call *call)
+{
+    return user_take_prefix((struct span[]){span_string(call->method->path)}, "/etcdserverpb.Auth/");
+}
+
 static enum etcd_verdict judge_rights(struct etcd_call *call, const ProtobufCMessage *request)
 {
     const struct access *access = &call->front->access;
     struct known_user *user = etcd_is_still_admitted(call) ? user_of(call) : NULL;
     if (user == NULL || !place_call(call, user))
         return ETCD_REFUSED;
-    if (call->method->resume != NULL) { /* a stream, or a call that waits in a queue */
+    if (etcd_method_lasts(call->method)) {
         call->users_stamp = users_stamp(access->users);
         call->rights_stamp = rights_stamp(user);
     }
     enum etcd_verdict verdict = call->admission == 0 ? judge_limits(call, user, request) : ETCD_ADMITTED;
-    if (verdict != ETCD_ADMITTED || !user->restricted)
+    if (verdict != ETCD_ADMITTED || !user->restricted || is_of_auth(call)) /* those judge their callers themselves */
         return verdict;
     struct needs needs;
     if (!needs_are_met(user, request, access->heap, &needs)) {
@@ -288,15 +299,16 @@ static enum etcd_verdict judge_rights(struct etcd_call *call, const ProtobufCMes
 
 enum etcd_verdict etcd_admit(struct etcd_call *call, const ProtobufCMessage *request)
 {
-    if (call->inner || request->descriptor == &etcdserverpb__member_list_request__descriptor)
+    if (call->inner || call->method->is_public)
         return ETCD_ADMITTED;
     if (call->admission > 1)
         return ETCD_WAITS;
     if (!call->front->access.users->confirmed)
         return await_users(call);
-    if (request->descriptor == &etcdserverpb__authenticate_request__descriptor)
-        return call->admission == 0 ? catch_up(call) : ETCD_ADMITTED;
-    if (request->descriptor == &etcdserverpb__auth_status_request__descriptor)
+    if (call->admission == 0 && is_of_auth(call) && etcd_catch_up_users(call) == ETCD_WAITS)
+        return ETCD_WAITS;
+    if (request->descriptor == &etcdserverpb__authenticate_request__descriptor ||
+        request->descriptor == &etcdserverpb__auth_status_request__descriptor)
         return ETCD_ADMITTED;
     return login_awaits_signer(call) ? ETCD_WAITS : judge_rights(call, request);
 }

@@ -10,7 +10,8 @@
 
 enum { NOW_NS = 1000, LIFE_NS = 300 };
 static struct known_user user;
-static struct users users = {.list = &user, .count = 1};
+static struct known_user *known[] = {&user};
+static struct users users = {.list = known, .count = 1};
 static struct tokens maker, judger; /* two nodes */
 static char token[TOKEN_SIZE_MAX + 1];
 static bool is_sealed;
@@ -141,9 +142,30 @@ static void only_a_listed_signer_makes_tokens(void **state)
     assert_int_equal(judge(NOW_NS), TOKEN_FALSE);
 }
 
+static void a_token_in_use_outlasts_a_crowd_of_others(void **state)
+{
+    (void)state;
+    char steady[sizeof token];
+    struct known_user *named;
+    require("p");
+    assert_true(make("p"));
+    memcpy(steady, token, sizeof token);
+    judger.life_ns = LIFE_NS;
+    int64_t now_ns = NOW_NS;
+    for (int i = 0; i < 5; i++)
+        assert_int_equal(judge(now_ns += LIFE_NS - 1), TOKEN_VALID);
+    for (int i = 0; i < 2 * TOKEN_USE_SETS * TOKEN_USE_WAYS; i++) {
+        assert_true(token_make(&maker, &users, user.name, span_string("p"), now_ns, token));
+        assert_int_equal(judge(now_ns + 1), TOKEN_VALID);
+    }
+    assert_int_equal(token_judge(&judger, &users, span_string(steady), now_ns += 2, &named), TOKEN_VALID);
+    assert_int_equal(token_judge(&judger, &users, span_string(steady), now_ns + LIFE_NS, &named), TOKEN_EXPIRED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(a_token_in_use_outlasts_a_crowd_of_others, with_signed),
         cmocka_unit_test_setup(a_token_ends_with_its_time_or_its_password, with_signed),
         cmocka_unit_test_setup(a_token_ends_with_its_time_or_its_password, with_sealed),
         cmocka_unit_test_setup(a_token_that_is_changed_or_cut_is_false, with_signed),

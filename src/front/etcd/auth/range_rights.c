@@ -2,6 +2,7 @@
 #include "front/etcd/auth/range_rights.h"
 
 #include "service/kv/kv_glob.h"
+#include "service/users/user_roles.h"
 
 struct range {
     struct span key, end;
@@ -41,6 +42,104 @@ static bool pattern_covers(struct span pattern, const struct range *range)
            prefix_covers(span_of(pattern.data, pattern.size - 1), range);
 }
 
+/* ---- roles ---- */
+
+/* A key that may be encoded (service/users/user_roles.h), and may be followed by a zero byte. */
+struct bound {
+    struct span bytes;
+    bool is_encoded, has_zero, is_endless;
+};
+
+/* Negative behind its last byte. */
+static int take_byte(struct bound *bound)
+{
+    if (bound->bytes.size > 0)
+        return bound->is_encoded ? roles_take_byte(&bound->bytes) : *span_take(&bound->bytes, 1);
+    bool had_zero = bound->has_zero;
+    bound->has_zero = false;
+    return had_zero ? 0 : -1;
+}
+
+static bool is_before(struct bound one, struct bound other)
+{
+    if (one.is_endless || other.is_endless)
+        return !one.is_endless;
+    for (;;) {
+        int byte = take_byte(&one), others = take_byte(&other);
+        if (byte != others || byte < 0)
+            return byte < others;
+    }
+}
+
+static struct bound end_of(struct span key, struct span end, bool is_encoded)
+{
+    return (struct bound){.bytes = end.size > 0 ? end : key,
+                          .is_encoded = is_encoded,
+                          .has_zero = end.size == 0,
+                          .is_endless = span_equal(end, is_encoded ? span_string("%00") : span_of("", 1))};
+}
+
+bool range_next_holder(const struct known_user *user, struct range_holders *holders, struct span *text)
+{
+    uint8_t name[USER_NAME_SIZE_MAX];
+    *text = user->text;
+    if (!holders->has_begun) {
+        *holders = (struct range_holders){true, roles_rules(user->text)};
+        return true;
+    }
+    for (struct span word; user_next_word(&holders->rules, &word);) {
+        const struct known_user *role = user_take_prefix(&word, ROLES_GRANT)
+                                            ? users_find(user->all, roles_user_name(word, name))
+                                            : NULL;
+        if (role != NULL) {
+            *text = role->text;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* As in etcd, a range may span several of those that are granted. So this moves `from` to the end of one that has it.
+ * If that is NULL, any one will do. */
+static bool pass_granted(const struct known_user *user, unsigned needed, struct bound *from)
+{
+    bool has_moved = false;
+    struct span text;
+    for (struct range_holders holders = {0}; range_next_holder(user, &holders, &text);) {
+        struct span rules = roles_rules(text);
+        for (struct role_range granted; roles_next_range(&rules, &granted);) {
+            struct bound first = {.bytes = granted.key, .is_encoded = true},
+                         end = end_of(granted.key, granted.end, true);
+            if ((granted.rights & needed) == 0 || (from != NULL && (is_before(*from, first) || !is_before(*from, end))))
+                continue;
+            if (from != NULL)
+                *from = end;
+            has_moved = true;
+        }
+    }
+    return has_moved;
+}
+
+static bool roles_allow(const struct known_user *user, unsigned needed, const struct range *range)
+{
+    if (range_is_root(user))
+        return true;
+    if (range == NULL)
+        return pass_granted(user, needed, NULL);
+    struct bound from = {.bytes = range->key, .has_zero = range->key.size == 0}; /* no key is empty */
+    while (pass_granted(user, needed, &from))
+        if (!is_before(from, end_of(range->key, range->end, false)))
+            return true;
+    return false;
+}
+
+bool range_is_root(const struct known_user *user)
+{
+    return roles_have(user->text, ROLES_GRANT, span_string(ROLES_ROOT));
+}
+
+/* ---- both ---- */
+
 /* A range that is NULL stands for any keys at all. */
 static bool allows(const struct known_user *user, enum range_use use, const struct range *range)
 {
@@ -56,7 +155,7 @@ static bool allows(const struct known_user *user, enum range_use use, const stru
             if ((user_take_key_rights(&rule) & needed) != 0 && (range == NULL || pattern_covers(rule, range)))
                 return true;
     }
-    return false;
+    return roles_allow(user, needed, range);
 }
 
 bool range_is_allowed(const struct known_user *user, enum range_use use, struct span key, struct span end)

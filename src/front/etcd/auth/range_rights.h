@@ -1,4 +1,4 @@
-/* Rights on ranges of keys, derived from a user's ACL.
+/* Rights on ranges of keys, derived from a user's ACL, or given by its roles (service/users/user_roles.h).
  *
  * Reading counts as GET, putting as SET and deleting as DEL, and one selector must allow both the command and the keys.
  * A single key may match any pattern. A range must lie within one pattern that is a prefix followed by a star, because
@@ -15,5 +15,14 @@ bool range_is_allowed(const struct known_user *user, enum range_use use, struct 
 bool range_all_are_allowed(const struct known_user *user, enum range_use use);
 /* Is there any pattern under which the user may do that? */
 bool range_any_is_allowed(const struct known_user *user, enum range_use use);
+/* Has it the role `root`? */
+bool range_is_root(const struct known_user *user);
+
+/* Goes through the texts that may grant the user a range: its own, and those of its roles. It begins as zeros. */
+struct range_holders {
+    bool has_begun;
+    struct span rules;
+};
+bool range_next_holder(const struct known_user *user, struct range_holders *holders, struct span *text);
 
 #endif

@@ -10,6 +10,7 @@
 #include "front/etcd/auth/range_rights.h"
 #include "service/kv/kv_glob.h"
 #include "service/names/names.h"
+#include "service/users/user_roles.h"
 
 struct word {
     uint8_t bytes[4];
@@ -72,8 +73,43 @@ static void a_range_is_allowed_only_if_all_its_keys_are(void **state)
     }
 }
 
+/* Three grants, which may touch or overlap. The keys of three bytes show every gap between shorter ones. */
+static void granted_ranges_are_joined(void **state)
+{
+    (void)state;
+    size_t count = list_words(span_of("\0:b\xff", 4), 3, keys);
+    uint64_t random = 1;
+    for (int round = 0; round < 200; round++) {
+        char text[256];
+        struct text rules = text_begin(text, sizeof text);
+        struct span bounds[6];
+        text_add(&rules, "\n\n");
+        for (size_t i = 0; i < 6; i++) {
+            random = random * 6364136223846793005 + 1442695040888963407;
+            bounds[i] = bytes_of(&keys[(i % 2 == 0) + (random >> 33) % 20]);
+            text_add(&rules, i % 2 == 1 ? " " : "");
+            if (i % 2 == 1)
+                roles_print_range(&rules, bounds[i - 1], bounds[i], MAY_READ);
+        }
+        const struct known_user user = {.text = span_string(text)};
+        for (size_t i = 21; i < 21 * 21; i++) {
+            struct span key = bytes_of(&keys[i / 21]), end = bytes_of(&keys[i % 21]);
+            bool all = true;
+            for (size_t k = 1; k < count; k++) {
+                struct span one = bytes_of(&keys[k]);
+                all &= !names_range_has(key, end, one) || names_range_has(bounds[0], bounds[1], one) ||
+                       names_range_has(bounds[2], bounds[3], one) || names_range_has(bounds[4], bounds[5], one);
+            }
+            if (names_range_has(key, end, key))
+                assert_int_equal(range_is_allowed(&user, RANGE_READ, key, end), all);
+            assert_false(range_is_allowed(&user, RANGE_PUT, key, end));
+        }
+    }
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(a_range_is_allowed_only_if_all_its_keys_are)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(a_range_is_allowed_only_if_all_its_keys_are),
+                                       cmocka_unit_test(granted_ranges_are_joined)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,6 +5,11 @@
 #include "front/etcd/auth/token.h"
 #include "front/etcd/etcd_front.h"
 
+bool sender_is_shut_out(const struct users *users, struct span name)
+{
+    return span_equal(name, span_string(USER_DEFAULT)) && users_demand_etcd_login(users) && !users_demand_login(users);
+}
+
 struct sender sender_of(const struct etcd_connection *connection, struct span token, int64_t wall_ns)
 {
     const struct users *users = connection->front->access.users;
@@ -12,9 +17,9 @@ struct sender sender_of(const struct etcd_connection *connection, struct span to
     struct known_user *user = NULL;
     struct tokens *tokens = &connection->front->tokens;
     enum token_verdict verdict = token.size > 0 ? token_judge(tokens, users, token, wall_ns, &user) : TOKEN_FALSE;
-    if (verdict == TOKEN_VALID)
+    if (verdict == TOKEN_VALID && !sender_is_shut_out(users, user->name))
         return (struct sender){.user = user};
-    struct known_user *anybody = users_demand_login(users) ? NULL : users_find(users, span_string(USER_DEFAULT));
+    struct known_user *anybody = users_demand_etcd_login(users) ? NULL : users_find(users, span_string(USER_DEFAULT));
     /* Where everybody may do everything, etcd ignores tokens too. */
     if (token.size > 0 && (anybody == NULL || anybody->restricted)) {
         if (verdict == TOKEN_FALSE)

@@ -146,6 +146,21 @@ static bool is_signed(struct span bytes)
     return bytes.size > NAME_AT + SIGNATURE_SIZE && bytes.size <= SIGNED_SIZE_MAX && load_u16(bytes.data) == SIGNED;
 }
 
+/* For a genuine one. False: it has ended. */
+static bool use(struct tokens *tokens, struct span bytes, int64_t wall_ns)
+{
+    uint64_t id = load_u64(bytes.data + bytes.size - SIGNATURE_SIZE);
+    int64_t signed_ns = (int64_t)load_u64(bytes.data + END_AT), end_ns = wall_ns + tokens->life_ns;
+    struct token_use *set = tokens->uses[id % TOKEN_USE_SETS], *place = set;
+    for (struct token_use *at = set; at < set + TOKEN_USE_WAYS && place->id != id; at++)
+        if (at->id == id || (place->end_ns > wall_ns && (at->end_ns <= wall_ns || at->gain_ns < place->gain_ns)))
+            place = at;
+    int64_t had_ns = place->id == id && place->end_ns > signed_ns ? place->end_ns : signed_ns;
+    if (wall_ns < had_ns && end_ns > had_ns)
+        *place = (struct token_use){id, end_ns, end_ns - signed_ns};
+    return wall_ns < had_ns;
+}
+
 enum token_verdict token_judge(struct tokens *tokens, const struct users *users, struct span token, int64_t wall_ns,
                                struct known_user **named)
 {
@@ -157,7 +172,7 @@ enum token_verdict token_judge(struct tokens *tokens, const struct users *users,
     if (*named == NULL ||
         !(is_genuine(tokens, users, *named, bytes, false) || is_genuine(tokens, users, *named, bytes, true)))
         return TOKEN_FALSE;
-    return wall_ns < (int64_t)load_u64(bytes.data + END_AT) ? TOKEN_VALID : TOKEN_EXPIRED;
+    return use(tokens, bytes, wall_ns) ? TOKEN_VALID : TOKEN_EXPIRED;
 }
 
 bool token_lacks_signer(const struct tokens *tokens, struct span token)

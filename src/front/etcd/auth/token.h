@@ -8,6 +8,9 @@
  * halves, so a token works at all nodes and outlasts the node that has signed it. Nobody can make a token from the
  * hashes, from a backup or from other tokens.
  *
+ * As in etcd, each use of a token prolongs it, at the node where it is used. A node remembers that for so many tokens,
+ * and forgets first those that have gained least.
+ *
  * Below LEVEL_STEPS some nodes know only sealed tokens (token_sealed.h), so a login gets such a one. */
 #ifndef LOCKSTEP_ETCD_AUTH_TOKEN_H
 #define LOCKSTEP_ETCD_AUTH_TOKEN_H
@@ -22,6 +25,8 @@ enum {
     TOKEN_SIZE_MAX = BASE64_SIZE(TOKEN_BYTES_MAX),
     TOKEN_SIGNERS_MAX = 2 * NAMES_SIGNERS_MAX,
     TOKENS_REMEMBERED = 2048,
+    TOKEN_USE_SETS = 1024,
+    TOKEN_USE_WAYS = 8,
 };
 
 /* All zeros but for the first two fields at first. */
@@ -36,6 +41,10 @@ struct tokens {
     uint8_t signers[TOKEN_SIGNERS_MAX][NAMES_SIGNER_SIZE]; /* that the name service has listed, the newest last */
     /* Digests of tokens with the hashes that they were signed for, since checking a signature is slow. */
     uint8_t genuine[TOKENS_REMEMBERED][16];
+    struct token_use {
+        uint64_t id; /* the beginning of its signature */
+        int64_t end_ns, gain_ns;
+    } uses[TOKEN_USE_SETS][TOKEN_USE_WAYS];
 };
 
 /* This node's public key. */
@@ -49,7 +58,7 @@ bool token_make(struct tokens *tokens, const struct users *users, struct span na
                 int64_t wall_ns, char out[TOKEN_SIZE_MAX + 1]);
 
 enum token_verdict { TOKEN_VALID, TOKEN_EXPIRED, TOKEN_FALSE };
-/* Takes any bytes. `named` gets the user that they name, or NULL, whatever the verdict is. */
+/* Takes any bytes, and counts as a use. `named` gets the user that they name, or NULL, whatever the verdict is. */
 enum token_verdict token_judge(struct tokens *tokens, const struct users *users, struct span token, int64_t wall_ns,
                                struct known_user **named);
 /* Is it false for want of its signer's key, which a newer list may have? */

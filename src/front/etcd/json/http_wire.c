@@ -7,12 +7,11 @@
 
 #include "front/etcd/auth/login.h"
 #include "front/etcd/auth/sender.h"
-#include "front/etcd/etcd_cluster.h"
 #include "front/etcd/etcd_front.h"
 #include "front/etcd/etcd_memory.h"
 #include "front/etcd/json/http_routes.h"
 #include "front/etcd/json/json.h"
-#include "proto/http/http_request.h"
+#include "front/etcd/operating/pages.h"
 
 enum { HEAD_BYTES_MAX = 16 << 10 };
 enum { BACKLOG_BYTES_MAX = 64 << 10, CONVERTED_BYTES = 256 << 10 /* no more is converted while so much is unsent */ };
@@ -21,6 +20,7 @@ struct gateway {
     struct etcd_connection *connection;
     struct http_request request;
     struct buffer backlog; /* what the client has sent behind that request */
+    struct page page;      /* that the request asks for, if any */
     struct etcd_call *call;
     struct span unread; /* of the request's body */
     bool given;         /* the call has all its requests */
@@ -73,8 +73,9 @@ static void put(struct gateway *gateway, struct span bytes)
 static void put_head(struct gateway *gateway, enum llhttp_status status, const char *framing)
 {
     char head[256];
-    snprintf(head, sizeof head, "HTTP/1.1 %d %s\r\nContent-Type: application/json\r\n%s%s%s\r\n", (int)status,
-             http_status_text(status), framing, gateway->request.keeps_alive ? "" : "Connection: close\r\n",
+    snprintf(head, sizeof head, "HTTP/1.1 %d %s\r\nContent-Type: %s\r\n%s%s%s\r\n", (int)status,
+             http_status_text(status), page_content_type(&gateway->page), framing,
+             gateway->request.keeps_alive ? "" : "Connection: close\r\n",
              status == HTTP_STATUS_METHOD_NOT_ALLOWED ? "Allow: POST\r\n" : "");
     put(gateway, span_string(head));
     gateway->has_head = true;
@@ -104,9 +105,13 @@ static void respond_in_pieces(struct gateway *gateway, enum llhttp_status status
     gateway->answered = piece.size == 0;
 }
 
-static bool is_health(const struct etcd_method *method)
+static void respond_with_page(struct gateway *gateway, const char *failure)
 {
-    return method == &etcd_health_method || method == &etcd_health_without_alarm_method;
+    struct buffer body = {.heap = gateway->backlog.heap};
+    enum llhttp_status status = page_print(gateway->connection->front, &gateway->page, failure, &body);
+    gateway->connection->closing |= status == 0;
+    respond(gateway, status != 0 ? status : HTTP_STATUS_SERVICE_UNAVAILABLE, buffer_span(&body));
+    buffer_free(&body);
 }
 
 static void respond_with_error(struct gateway *gateway, enum llhttp_status status, enum grpc_code code,
@@ -117,10 +122,11 @@ static void respond_with_error(struct gateway *gateway, enum llhttp_status statu
     struct buffer body = {.heap = gateway->backlog.heap};
     struct json_writer writer = {.out = &body};
     char piece[160];
-    if (is_health(method)) {
-        json_write_plain(&writer, "{\"health\":\"false\",\"reason\":");
-        status = HTTP_STATUS_SERVICE_UNAVAILABLE;
-    } else if (streams) {
+    if (gateway->page.kind != PAGE_NONE) {
+        respond_with_page(gateway, text);
+        return;
+    }
+    if (streams) {
         snprintf(piece, sizeof piece,
                  "{\"error\":{\"grpc_code\":%d,\"http_code\":%d,\"http_status\":\"%s\",\"message\":", (int)code,
                  (int)status, http_status_text(status));
@@ -164,8 +170,8 @@ static bool send_long(struct etcd_call *call, struct chain *encoded)
 static bool send_response(struct etcd_call *call, struct span encoded)
 {
     struct gateway *gateway = call->owner;
-    if (is_health(call->method)) {
-        respond(gateway, HTTP_STATUS_OK, span_string("{\"health\":\"true\",\"reason\":\"\"}"));
+    if (gateway->page.kind != PAGE_NONE) {
+        respond_with_page(gateway, NULL);
         return true;
     }
     if (gateway->waiting.size > 0)
@@ -296,26 +302,29 @@ static void begin_call(struct gateway *gateway, const struct etcd_method *method
     }
     call->token = buffer_span(&gateway->request.authorization);
     call->connection = connection;
-    call->inner = call->needs_leader = is_health(method);
+    call->inner = gateway->page.kind != PAGE_NONE;
+    call->needs_leader = call->inner && !method->groupless;
+    if (!call->inner)
+        etcd_call_begin(call, -1);
     gateway->unread = buffer_span(&gateway->request.body);
 }
 
 static void serve(struct gateway *gateway)
 {
     const struct http_request *request = &gateway->request;
-    struct span path = http_request_path(request);
-    const struct etcd_method *method = http_route(path);
+    const struct etcd_method *method = http_route(http_request_path(request));
+    if (method == NULL && !request->drops_body)
+        gateway->page = page_of(gateway->connection->front, request);
     if (request->drops_body)
         respond_with_error(gateway, status_of(gateway->sender.code), gateway->sender.code, gateway->sender.error);
-    else if (span_equal(path, span_string("/version")))
-        respond(gateway, HTTP_STATUS_OK,
-                span_string("{\"etcdserver\":\"" ETCD_VERSION "\",\"etcdcluster\":\"" ETCD_CLUSTER_VERSION "\"}"));
-    else if (span_equal(path, span_string("/health")))
-        begin_call(gateway, http_request_has_parameter(request, "exclude=NOSPACE") ? &etcd_health_without_alarm_method
-                                                                                   : &etcd_health_method);
+    else if (gateway->page.read != NULL)
+        begin_call(gateway, gateway->page.read);
+    else if (gateway->page.kind != PAGE_NONE)
+        respond_with_page(gateway, NULL);
     else if (method == NULL)
-        respond_with_error(gateway, HTTP_STATUS_NOT_FOUND, GRPC_NOT_FOUND,
-                           "there is no such path; this port has /version, /health and etcd's API under /v3/");
+        respond_with_error(
+            gateway, HTTP_STATUS_NOT_FOUND, GRPC_NOT_FOUND,
+            "there is no such path; this port has /version, /health, /livez, /readyz, /metrics and etcd's API under /v3/");
     else if (request->parser.method != HTTP_POST)
         respond_with_error(gateway, HTTP_STATUS_METHOD_NOT_ALLOWED, GRPC_UNIMPLEMENTED, "this path takes only POST");
     else if (request->from_web_page) /* else any page that an operator opens could write to a node on that machine */
@@ -334,6 +343,7 @@ static void end_exchange(struct gateway *gateway)
     gateway->connection->closing |= !gateway->request.keeps_alive;
     gateway->given = gateway->has_head = gateway->answered = gateway->has_credit = false;
     gateway->sender = (struct sender){0};
+    gateway->page = (struct page){PAGE_NONE};
     http_request_clear(&gateway->request);
 }
 
@@ -376,7 +386,7 @@ static const char *reason_of(enum llhttp_status failure)
     case HTTP_STATUS_REQUEST_HEADER_FIELDS_TOO_LARGE:
         return "the headers may have at most 16 KiB";
     case HTTP_STATUS_PAYLOAD_TOO_LARGE:
-        return "the body of a request may have at most 3 MiB";
+        return "the body of a request may have at most 3 MiB, or twice --etcd-max-request-bytes if that is more";
     case HTTP_STATUS_HTTP_VERSION_NOT_SUPPORTED:
         return "this port takes HTTP/1.1 and gRPC";
     default:
@@ -440,6 +450,8 @@ static bool open_gateway(struct etcd_connection *connection)
     *gateway =
         (struct gateway){.connection = connection, .backlog.heap = heap, .waiting.heap = heap, .text.heap = heap};
     http_request_init(&gateway->request, heap, HEAD_BYTES_MAX);
+    if (2 * connection->front->request_bytes_max > HTTP_BODY_BYTES_MAX)
+        gateway->request.body_size_max = 2 * connection->front->request_bytes_max;
     return true;
 }
 

@@ -2,11 +2,15 @@
  *
  *     watch_stream.c   the method: a call's watchers, its requests and its responses
  *     watch_feed.c     reads the history and hands it to the watchers
+ *     watch_pass.c     does the same for many watchers that are far behind
  *     watch_tree.c     finds the watchers of a key
  *
  * The *feed* reads each new change once, for all keys, and gives it to the watchers that are *current*. A watcher that
  * starts in the past, or whose client is slow, is *behind*: it reads its own range from its own cursor, a piece at a
  * time while its call has room, until it has reached the feed.
+ *
+ * After a failure, thousands of watchers resume in the past. Those that are far behind wait a moment for each other,
+ * and then share a *pass*: a second cursor, which reads for all keys until it has reached the feed.
  *
  * The events of one revision must reach a watcher together, however many they are. The feed goes through a large
  * revision in pieces only to find the watchers that it concerns, and these fall behind. One at a time then *gathers*
@@ -29,10 +33,12 @@ struct watcher {
     /* It has had all events before this revision. One that is current has also had all before the feed's cursor. */
     int64_t next;
     bool prev_kv, no_put, no_delete, fragments, wants_progress;
-    bool had_events;    /* since the last progress notification was due */
-    bool was_current;   /* so it began before any compaction that it meets */
+    bool had_events; /* since the last progress notification was due */
+    bool goes_on;    /* it began before any compaction that it meets */
+    enum { PASS_NONE, PASS_AWAITED, PASS_JOINED } pass;
+    int64_t alone_ns;   /* until then it waits for no pass, unless others do */
     int64_t retry_ns;   /* its last piece brought it no further, and it reads none before then */
-    struct link behind; /* in its stream's list; in none if it is current */
+    struct link behind; /* in its stream's list, or in one of the pass; in none if it is current */
 
     /* While the feed hands out a piece: */
     struct watcher *next_touched;
@@ -55,8 +61,17 @@ struct watch_stream {
     uint32_t ended_count, ended_capacity;
     struct watcher *creating; /* it waits for the present revision */
     struct link behind;
+    uint32_t passing;     /* its watchers that await a pass, or have joined it */
     bool owes_progress;   /* its client has asked for it */
     size_t refused_bytes; /* of a watcher's own piece that had to wait; it reads none until it can take so many */
+};
+
+struct watch_pass {
+    struct link joined, awaiting; /* watchers */
+    int64_t next;                 /* as in the feed; one that has joined has had all events before it */
+    uint64_t skip;
+    int64_t from_ns; /* the next pass does not begin before */
+    bool asking;
 };
 
 struct watch_feed {
@@ -75,6 +90,8 @@ struct watch_feed {
     struct buffer command, reply;
     int64_t progress_interval_ns, progress_ns;
 
+    struct watch_pass pass;
+
     struct watcher *gatherer; /* the first of its stream's that are behind; NULL: none */
     uint64_t gathered_skip;
     struct chain gathered; /* its events so far, encoded */
@@ -86,6 +103,17 @@ struct watch_feed {
     int64_t poll_ns, rest_ns, catch_up_ns;
 };
 
+enum {
+    WATCH_PIECE_BYTES = 64 << 10,
+    WATCH_BYTES_A_TURN = 1 << 19, /* of pieces of one kind, so that other work gets between */
+};
+
+/* A watcher that has not had all events before this revision is behind. */
+static inline int64_t watch_feed_reach(const struct watch_feed *feed)
+{
+    return feed->next + (feed->skip > 0);
+}
+
 /* ---- watch_feed.c ---- */
 
 /* NULL: the heap is full. */
@@ -94,11 +122,32 @@ void watch_feed_turn(struct watch_feed *feed);
 int64_t watch_feed_next_ns(const struct watch_feed *feed);
 uint32_t watch_feed_count_behind(const struct watch_feed *feed);
 void watch_feed_add_stream(struct watch_feed *feed, struct watch_stream *stream);
-/* `revision` is the present one. */
-void watch_feed_add(struct watch_feed *feed, struct watcher *watcher, int64_t revision);
+/* The answer tells the present revision. */
+void watch_feed_add(struct watch_feed *feed, struct watcher *watcher, const struct names_answer *answer);
 void watch_feed_remove(struct watch_feed *feed, struct watcher *watcher);
 /* The stream may have room again, or its client has asked for progress. */
 void watch_feed_serve(struct watch_feed *feed, struct watch_stream *stream);
+
+/* For a watcher that will not get the events from its cursor on, which is that of the feed or of the pass. It becomes
+ * current, or reads for itself. */
+void watch_feed_leave_cursor(struct watch_feed *feed, struct watcher *watcher);
+/* Gives a piece with all keys to the watchers that have joined the pass, or else to those that are current, and moves
+ * their cursor. */
+void watch_feed_hand_out(struct watch_feed *feed, bool of_pass, struct span events, const struct names_events *piece);
+/* Composes the read of such a piece. False: the heap is full. */
+bool watch_feed_compose(struct watch_feed *feed, int64_t from, uint64_t skip);
+/* These two make the read that has been composed. They return nothing, or false, if they cannot. */
+struct span watch_feed_read_here(struct watch_feed *feed, bool composed);
+bool watch_feed_ask(struct watch_feed *feed, void (*done)(const struct ask *, const struct answer *), int64_t from);
+
+/* ---- watch_pass.c ---- */
+
+/* For a watcher that is behind, and in no list. False: it is to read for itself. */
+bool watch_pass_add(struct watch_feed *feed, struct watcher *watcher);
+/* It need not be in the pass. */
+void watch_pass_remove(struct watcher *watcher);
+void watch_pass_turn(struct watch_feed *feed, bool has_copy);
+int64_t watch_pass_next_ns(const struct watch_pass *pass);
 
 /* ---- watch_stream.c ---- */
 

@@ -6,11 +6,9 @@
 #include "service/names/names_request.h"
 
 enum {
-    PIECE_BYTES = 64 << 10,
     SMALL_BYTES = ETCD_ROOM_BYTES / 2, /* of events; half leaves room for the encoding of their response */
     FEED_PIECES_A_TURN = 64,
     BEHIND_PIECES_A_TURN = 16, /* so that other work gets between */
-    BYTES_A_TURN = 1 << 19,    /* the same, for the pieces of either kind */
 };
 /* Without a copy, the feed polls often after a change, and less and less often while nothing happens. */
 static const int64_t REST_NS_MIN = NS_PER_MS, REST_NS_MAX = 50 * NS_PER_MS;
@@ -28,12 +26,6 @@ static struct watcher *first_behind(const struct watch_stream *stream)
 static bool is_current(const struct watcher *watcher)
 {
     return watcher->behind.next == NULL;
-}
-
-/* A watcher that has not had all events before this revision is behind. */
-static int64_t feed_reach(const struct watch_feed *feed)
-{
-    return feed->next + (feed->skip > 0);
 }
 
 static void move_feed(struct watch_feed *feed, int64_t next)
@@ -98,7 +90,7 @@ void watch_feed_serve(struct watch_feed *feed, struct watch_stream *stream)
         etcd_call_wake_at(stream->call, feed->front->access.now_ns + REST_NS_MAX);
     else if (stream->queued.next == NULL)
         list_append(&feed->queue, &stream->queued);
-    if (list_is_empty(&stream->behind) && stream->owes_progress)
+    if (list_is_empty(&stream->behind) && stream->passing == 0 && stream->owes_progress)
         feed->due = feed->owes_progress = true;
 }
 
@@ -108,12 +100,16 @@ static void fall_behind(struct watch_feed *feed, struct watcher *watcher)
     watch_feed_serve(feed, watcher->stream);
 }
 
-/* For a watcher that will not get the events from the feed's cursor on. */
-static void leave_feed(struct watch_feed *feed, struct watcher *watcher)
+void watch_feed_leave_cursor(struct watch_feed *feed, struct watcher *watcher)
 {
-    watcher->next = watcher->next > feed->next ? watcher->next : feed->next;
-    watcher->was_current = true;
-    fall_behind(feed, watcher);
+    int64_t cursor = watcher->pass == PASS_JOINED ? feed->pass.next : is_current(watcher) ? feed->next : 0;
+    bool was_current = is_current(watcher);
+    watcher->next = watcher->next > cursor ? watcher->next : cursor;
+    watch_pass_remove(watcher);
+    if (was_current || watcher->next < watch_feed_reach(feed))
+        fall_behind(feed, watcher);
+    else
+        watch_feed_serve(feed, watcher->stream);
 }
 
 void watch_feed_add_stream(struct watch_feed *feed, struct watch_stream *stream)
@@ -126,13 +122,14 @@ void watch_feed_add_stream(struct watch_feed *feed, struct watch_stream *stream)
     list_append(&feed->streams, &stream->link);
 }
 
-void watch_feed_add(struct watch_feed *feed, struct watcher *watcher, int64_t revision)
+void watch_feed_add(struct watch_feed *feed, struct watcher *watcher, const struct names_answer *answer)
 {
-    if (feed->watcher_count++ == 0 && feed->next <= revision)
-        move_feed(feed, revision + 1);
+    if (feed->watcher_count++ == 0 && feed->next <= answer->revision)
+        move_feed(feed, answer->revision + 1);
     feed->range_bytes += watcher_range_bytes(watcher);
     watch_tree_add(&feed->tree, &watcher->node);
-    if (watcher->next < feed_reach(feed))
+    watcher->goes_on = watcher->next > answer->compacted;
+    if (!watcher->goes_on || (watcher->next < watch_feed_reach(feed) && !watch_pass_add(feed, watcher)))
         fall_behind(feed, watcher);
 }
 
@@ -144,6 +141,7 @@ void watch_feed_remove(struct watch_feed *feed, struct watcher *watcher)
     if (feed->gatherer == watcher)
         end_gathering(feed);
     watch_tree_remove(&feed->tree, &watcher->node);
+    watch_pass_remove(watcher);
     link_remove(&watcher->behind);
     watch_feed_serve(feed, watcher->stream);
 }
@@ -153,6 +151,7 @@ uint32_t watch_feed_count_behind(const struct watch_feed *feed)
     uint32_t count = 0;
     for (struct link *link = feed->streams.next; link != &feed->streams; link = link->next) {
         const struct link *behind = &stream_at(link)->behind;
+        count += stream_at(link)->passing;
         for (const struct link *at = behind->next; at != behind; at = at->next)
             count++;
     }
@@ -179,7 +178,8 @@ static void answer_progress(struct watch_feed *feed)
     feed->owes_progress = false;
     for (struct link *link = feed->streams.next; link != &feed->streams; link = link->next) {
         struct watch_stream *stream = stream_at(link);
-        if (!stream->owes_progress || !list_is_empty(&stream->behind) || !etcd_call_has_room(stream->call))
+        if (!stream->owes_progress || !list_is_empty(&stream->behind) || stream->passing > 0 ||
+            !etcd_call_has_room(stream->call))
             continue;
         stream->owes_progress = false;
         uint32_t reached = 0;
@@ -208,6 +208,7 @@ static void notify_progress(struct watch_feed *feed)
 /* ---- the feed ---- */
 
 struct handing {
+    bool of_pass;
     struct span event;
     struct watcher *first, **last; /* those that the piece concerns */
 };
@@ -216,7 +217,7 @@ static void touch(void *context, struct watch_node *node)
 {
     struct handing *handing = context;
     struct watcher *watcher = (struct watcher *)node;
-    if (!is_current(watcher))
+    if (handing->of_pass ? watcher->pass != PASS_JOINED : !is_current(watcher))
         return;
     if (watcher->events.size == 0) {
         watcher->events.data = handing->event.data;
@@ -228,9 +229,9 @@ static void touch(void *context, struct watch_node *node)
 }
 
 /* Returns the first of the watchers that the events concern. */
-static struct watcher *touch_all(struct watch_feed *feed, struct span events)
+static struct watcher *touch_all(struct watch_feed *feed, bool of_pass, struct span events)
 {
-    struct handing handing = {.last = &handing.first};
+    struct handing handing = {.of_pass = of_pass, .last = &handing.first};
     struct names_event event;
     for (struct span before = events; names_take_event(&events, &event); before = events) {
         handing.event = span_of(before.data, before.size - events.size);
@@ -239,28 +240,25 @@ static struct watcher *touch_all(struct watch_feed *feed, struct span events)
     return handing.first;
 }
 
-static void hand_out(struct watch_feed *feed, struct span events, int64_t next)
+/* Inside a large revision, the watchers that it concerns only fall behind. */
+void watch_feed_hand_out(struct watch_feed *feed, bool of_pass, struct span events, const struct names_events *piece)
 {
-    for (struct watcher *watcher = touch_all(feed, events); watcher != NULL; watcher = watcher->next_touched) {
-        if (etcd_call_has_room(watcher->stream->call) && can_take(feed, watcher->stream, watcher->events.size))
-            watcher_send_events(watcher, watcher->events, next - 1);
-        else
-            leave_feed(feed, watcher);
+    int64_t *next = of_pass ? &feed->pass.next : &feed->next;
+    uint64_t *skip = of_pass ? &feed->pass.skip : &feed->skip;
+    bool is_inside = *skip > 0 || (piece->skip > 0 && piece->next == *next);
+    if (!is_inside && piece->next <= *next)
+        return;
+    struct watcher *watcher = touch_all(feed, of_pass, is_inside ? events : whole_revisions(events, piece));
+    for (; watcher != NULL; watcher = watcher->next_touched) {
+        const struct watch_stream *stream = watcher->stream;
+        if (!is_inside && etcd_call_has_room(stream->call) && can_take(feed, stream, watcher->events.size))
+            watcher_send_events(watcher, watcher->events, piece->next - 1);
+        else if (watcher->next < piece->next + (is_inside && piece->skip > 0))
+            watch_feed_leave_cursor(feed, watcher);
         watcher->events = (struct span){0};
     }
-    move_feed(feed, next);
-}
-
-/* For some of the events of the large revision at the feed's cursor. */
-static void pass_by(struct watch_feed *feed, struct span events, const struct names_events *piece)
-{
-    for (struct watcher *watcher = touch_all(feed, events); watcher != NULL; watcher = watcher->next_touched) {
-        if (watcher->next < piece->next + (piece->skip > 0))
-            leave_feed(feed, watcher);
-        watcher->events = (struct span){0};
-    }
-    feed->next = piece->next;
-    feed->skip = piece->skip;
+    *next = piece->next;
+    *skip = is_inside ? piece->skip : 0;
 }
 
 /* The feed cannot have the events from its cursor on. Each watcher finds out for itself whether it can. */
@@ -269,7 +267,7 @@ static void skip_to(struct watch_feed *feed, int64_t next)
     for (struct link *link = feed->streams.next; link != &feed->streams; link = link->next)
         for (uint32_t i = 0; i < stream_at(link)->count; i++)
             if (is_current(stream_at(link)->watchers[i]))
-                leave_feed(feed, stream_at(link)->watchers[i]);
+                watch_feed_leave_cursor(feed, stream_at(link)->watchers[i]);
     move_feed(feed, next);
 }
 
@@ -301,10 +299,8 @@ static bool take_piece(struct watch_feed *feed, struct span bytes, int64_t from)
         move_feed(feed, answer.revision + 1);
     else if (answer.error == NAMES_COMPACTED || is_pending || (from == INT64_MAX && answer.revision >= feed->next))
         skip_to(feed, answer.revision + 1);
-    else if (from != INT64_MAX && (feed->skip > 0 || (piece.skip > 0 && piece.next == from)))
-        pass_by(feed, answer.rest, &piece);
-    else if (from != INT64_MAX && piece.next > feed->next)
-        hand_out(feed, whole_revisions(answer.rest, &piece), piece.next);
+    else if (from != INT64_MAX)
+        watch_feed_hand_out(feed, false, answer.rest, &piece);
     if (feed->next > answer.revision && feed->owes_progress)
         answer_progress(feed);
     return feed->next > answer.revision;
@@ -317,26 +313,31 @@ static bool compose(struct watch_feed *feed, const struct names_watch *watch)
     return names_compose_events(&feed->command, watch);
 }
 
-static bool compose_for_all(struct watch_feed *feed)
+bool watch_feed_compose(struct watch_feed *feed, int64_t from, uint64_t skip)
 {
     struct span zero = span_of("", 1);
     return compose(feed, &(struct names_watch){.key = zero,
                                                .end = zero,
-                                               .from = feed_from(feed),
-                                               .bytes = PIECE_BYTES,
-                                               .prev_kv = feed->skip == 0,
+                                               .from = from,
+                                               .bytes = WATCH_PIECE_BYTES,
+                                               .prev_kv = skip == 0,
                                                .in_steps = true,
                                                .goes_on = true,
-                                               .skip = feed_from(feed) == feed->next ? feed->skip : 0});
+                                               .skip = skip});
 }
 
-static struct span read_here(struct watch_feed *feed, bool composed)
+static bool compose_for_all(struct watch_feed *feed)
+{
+    return watch_feed_compose(feed, feed_from(feed), feed_from(feed) == feed->next ? feed->skip : 0);
+}
+
+struct span watch_feed_read_here(struct watch_feed *feed, bool composed)
 {
     bool read = composed && etcd_read_here(feed->front, buffer_span(&feed->command), &feed->reply);
     return read ? buffer_span(&feed->reply) : (struct span){0};
 }
 
-static bool ask_group(struct watch_feed *feed, void (*done)(const struct ask *, const struct answer *), int64_t from)
+bool watch_feed_ask(struct watch_feed *feed, void (*done)(const struct ask *, const struct answer *), int64_t from)
 {
     return ask_begin(&feed->front->access, &(struct ask){.group = feed->group,
                                                          .read = true,
@@ -350,8 +351,8 @@ static void follow_copy(struct watch_feed *feed, uint64_t index)
 {
     feed->due |= index != feed->index;
     feed->index = index;
-    for (size_t i = 0, bytes = 0; feed->due && i < FEED_PIECES_A_TURN && bytes < BYTES_A_TURN; i++) {
-        feed->due = !take_piece(feed, read_here(feed, compose_for_all(feed)), feed_from(feed));
+    for (size_t i = 0, bytes = 0; feed->due && i < FEED_PIECES_A_TURN && bytes < WATCH_BYTES_A_TURN; i++) {
+        feed->due = !take_piece(feed, watch_feed_read_here(feed, compose_for_all(feed)), feed_from(feed));
         bytes += feed->reply.size;
     }
 }
@@ -375,19 +376,21 @@ static void poll_group(struct watch_feed *feed)
         return;
     feed->due = false;
     feed->poll_ns = now_ns + REST_NS_MAX;
-    feed->polling = compose_for_all(feed) && ask_group(feed, on_poll, feed_from(feed));
+    feed->polling = compose_for_all(feed) && watch_feed_ask(feed, on_poll, feed_from(feed));
 }
 
 /* ---- watchers that are behind ---- */
 
 static void advance(struct watch_feed *feed, struct watcher *watcher, int64_t next)
 {
+    bool has_moved = next > watcher->next;
     /* The feed has heard from the group of more than this copy has yet, or the events of a deletion are not there. */
-    if (next <= watcher->next && watcher->next < feed_reach(feed))
+    if (!has_moved && watcher->next < watch_feed_reach(feed))
         watcher->retry_ns = feed->front->access.now_ns + REST_NS_MAX;
-    watcher->next = next > watcher->next ? next : watcher->next;
+    watcher->next = has_moved ? next : watcher->next;
+    watcher->goes_on = true;
     link_remove(&watcher->behind);
-    if (watcher->next < feed_reach(feed))
+    if (watcher->next < watch_feed_reach(feed) && !(has_moved && watch_pass_add(feed, watcher)))
         list_append(&watcher->stream->behind, &watcher->behind);
 }
 
@@ -453,14 +456,15 @@ static void catch_up(struct watch_feed *feed, bool has_copy)
 {
     if (feed->gatherer == NULL && !list_is_empty(&feed->waiting))
         list_append(&feed->queue, feed->waiting.next);
-    for (size_t i = 0, bytes = 0; i < BEHIND_PIECES_A_TURN && bytes < BYTES_A_TURN && !list_is_empty(&feed->queue) &&
-                                  !feed->catching_up && feed->catch_up_ns <= feed->front->access.now_ns;
+    for (size_t i = 0, bytes = 0;
+         i < BEHIND_PIECES_A_TURN && bytes < WATCH_BYTES_A_TURN && !list_is_empty(&feed->queue) && !feed->catching_up &&
+         feed->catch_up_ns <= feed->front->access.now_ns;
          i++) {
         struct watch_stream *stream = LINK_OWNER(list_take(&feed->queue), struct watch_stream, queued);
-        bool goes_on = gathers(feed, stream);
-        if (list_is_empty(&stream->behind) || (!goes_on && !etcd_call_has_room(stream->call)))
+        bool is_gatherer = gathers(feed, stream);
+        if (list_is_empty(&stream->behind) || (!is_gatherer && !etcd_call_has_room(stream->call)))
             continue;
-        if (!goes_on && !can_take(feed, stream, stream->refused_bytes)) {
+        if (!is_gatherer && !can_take(feed, stream, stream->refused_bytes)) {
             watch_feed_serve(feed, stream);
             continue;
         }
@@ -468,16 +472,16 @@ static void catch_up(struct watch_feed *feed, bool has_copy)
         bool composed = compose(feed, &(struct names_watch){.key = watcher->node.key,
                                                             .end = watcher->node.end,
                                                             .from = watcher->next,
-                                                            .bytes = PIECE_BYTES,
+                                                            .bytes = WATCH_PIECE_BYTES,
                                                             .prev_kv = watcher->prev_kv,
                                                             .no_put = watcher->no_put,
                                                             .no_delete = watcher->no_delete,
                                                             .in_steps = true,
-                                                            .goes_on = watcher->was_current,
-                                                            .skip = goes_on ? feed->gathered_skip : 0});
+                                                            .goes_on = watcher->goes_on,
+                                                            .skip = is_gatherer ? feed->gathered_skip : 0});
         if (has_copy)
-            take_own_piece(feed, watcher, read_here(feed, composed));
-        else if ((feed->catching_up = composed && ask_group(feed, on_own_piece, watcher->next)))
+            take_own_piece(feed, watcher, watch_feed_read_here(feed, composed));
+        else if ((feed->catching_up = composed && watch_feed_ask(feed, on_own_piece, watcher->next)))
             feed->reader = watcher;
         else
             etcd_call_lacks_memory(stream->call);
@@ -517,10 +521,11 @@ void watch_feed_turn(struct watch_feed *feed)
         follow_copy(feed, index);
     else
         poll_group(feed);
+    watch_pass_turn(feed, has_copy);
     catch_up(feed, has_copy);
     if (feed->progress_ns <= front->access.now_ns)
         notify_progress(feed);
-    if (feed->reply.capacity > 4 * PIECE_BYTES)
+    if (feed->reply.capacity > 4 * WATCH_PIECE_BYTES)
         buffer_free(&feed->reply);
 }
 
@@ -529,7 +534,7 @@ int64_t watch_feed_next_ns(const struct watch_feed *feed)
     if (list_is_empty(&feed->streams))
         return INT64_MAX;
     const struct etcd_front *front = feed->front;
-    int64_t now_ns = front->access.now_ns, next_ns = feed->progress_ns;
+    int64_t now_ns = front->access.now_ns, next_ns = earlier(feed->progress_ns, watch_pass_next_ns(&feed->pass));
     uint64_t index;
     bool has_copy = etcd_copy_index(front, &index);
     if (has_copy ? feed->due || index != feed->index : feed->due && !feed->polling)
@@ -559,5 +564,7 @@ struct watch_feed *watch_feed_create(struct etcd_front *front, struct heap *heap
     list_init(&feed->streams);
     list_init(&feed->queue);
     list_init(&feed->waiting);
+    list_init(&feed->pass.joined);
+    list_init(&feed->pass.awaiting);
     return feed;
 }

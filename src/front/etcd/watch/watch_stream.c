@@ -120,7 +120,8 @@ void watcher_send_events(struct watcher *watcher, struct span events, int64_t re
         if (!concerns(watcher, &event))
             continue;
         size_t size = size_of(watcher, &event);
-        if (writer.out != NULL && watcher->fragments && writer.out->size + size > ETCD_REQUEST_BYTES_MAX) {
+        if (writer.out != NULL && watcher->fragments &&
+            writer.out->size + size > stream->call->front->request_bytes_max) {
             pb_number(&writer, FIELD_FRAGMENT, true);
             etcd_response_send(stream->call, &writer);
             writer.out = NULL;
@@ -162,8 +163,8 @@ void watcher_send_gathered(struct watcher *watcher, struct chain *gathered, int6
         struct chain events = {.heap = gathered->heap};
         do
             chain_move_first(&events, gathered);
-        while (gathered->size > 0 &&
-               (!watcher->fragments || events.size + chain_first(gathered).size <= ETCD_REQUEST_BYTES_MAX));
+        while (gathered->size > 0 && (!watcher->fragments || events.size + chain_first(gathered).size <=
+                                                                 watcher->stream->call->front->request_bytes_max));
         struct pb_writer writer = begin_response(watcher->stream, watcher->id, revision);
         pb_number(&writer, FIELD_FRAGMENT, gathered->size > 0);
         pb_insert(&writer, &events);
@@ -213,7 +214,7 @@ static const char *refusal(const struct watcher *watcher)
 }
 
 /* The stream's array has room. */
-static void enter(struct watch_stream *stream, struct watcher *watcher, int64_t revision)
+static void enter(struct watch_stream *stream, struct watcher *watcher, const struct names_answer *answer)
 {
     if (watcher->id == 0) {
         while (is_in_use(stream, stream->next_id))
@@ -223,8 +224,8 @@ static void enter(struct watch_stream *stream, struct watcher *watcher, int64_t 
     uint32_t place = place_of(stream, watcher->id);
     memmove(stream->watchers + place + 1, stream->watchers + place, (stream->count++ - place) * sizeof watcher);
     stream->watchers[place] = watcher;
-    watcher->next = watcher->next != 0 ? watcher->next : revision + 1;
-    watch_feed_add(stream->call->front->feed, watcher, revision);
+    watcher->next = watcher->next != 0 ? watcher->next : answer->revision + 1;
+    watch_feed_add(stream->call->front->feed, watcher, answer);
 }
 
 static void finish_creating(struct etcd_call *call, struct names_answer *answer)
@@ -235,7 +236,7 @@ static void finish_creating(struct etcd_call *call, struct names_answer *answer)
     stream->creating = NULL;
     call->paused = false;
     if (reason == NULL)
-        enter(stream, watcher, answer->revision);
+        enter(stream, watcher, answer);
     struct pb_writer writer = begin_response(stream, reason == NULL ? watcher->id : WATCH_ID_NONE, answer->revision);
     pb_number(&writer, FIELD_CREATED, true);
     if (reason != NULL) {

@@ -1,6 +1,7 @@
 /* The record of changes and failed logins (audit.h). */
 #include "front/resp/log/audit.h"
 
+#include "base/escape.h"
 #include "front/resp/core/front_errand.h"
 #include "front/resp/log/log_state.h"
 #include "front/resp/memory/front_node_memory.h"
@@ -317,4 +318,15 @@ void audit_failed_login(const struct front *front, const char *address, struct s
     char name[AUDIT_USER_SIZE];
     audit_print_user(user, name);
     pass_on(front, &(struct audit_record){.kind = AUDIT_FAILED_LOGIN, .user = name, .address = address});
+}
+
+void audit_outside_change(void *front, struct span user, const char *address, struct span what, bool is_certain)
+{
+    char name[AUDIT_USER_SIZE], command[AUDIT_COMMAND_SIZE];
+    audit_print_user(user, name);
+    (void)escape_text(command, sizeof command, what, "");
+    pass_on(front, &(struct audit_record){.kind = is_certain ? AUDIT_CHANGE : AUDIT_UNCERTAIN_CHANGE,
+                                          .user = name,
+                                          .address = address,
+                                          .command = command});
 }

@@ -68,6 +68,8 @@ void audit_scripted(struct front *front, uint16_t op);
 void audit_claim(struct front *front, const struct connection *connection, const struct answer *answer);
 
 void audit_failed_login(const struct front *front, const char *address, struct span user);
+/* users_keeper.record_change */
+void audit_outside_change(void *front, struct span user, const char *address, struct span what, bool is_certain);
 /* The connection is about to be freed. */
 void audit_forget(struct connection *connection);
 

@@ -13,7 +13,7 @@ void front_acl_users(struct front_call *call, struct buffer *reply)
     const struct rights *rights = &call->front->rights;
     (void)reply_array(reply, rights->users.count);
     for (uint32_t i = 0; i < rights->users.count; i++)
-        (void)reply_bulk(reply, rights->users.list[i].name);
+        (void)reply_bulk(reply, rights->users.list[i]->name);
 }
 
 /* With the password of this node, where that is one of the user's. */
@@ -32,7 +32,7 @@ void front_acl_list(struct front_call *call, struct buffer *reply)
     struct user_draft draft = {0};
     (void)reply_array(reply, front->rights.users.count);
     for (uint32_t i = 0; i < front->rights.users.count; i++) {
-        const struct known_user *user = &front->rights.users.list[i];
+        const struct known_user *user = front->rights.users.list[i];
         buffer_clear(&front->text);
         rights_print_user(&front->text, user->name, text_here(front, user, &draft));
         (void)reply_bulk(reply, buffer_span(&front->text));

@@ -63,8 +63,12 @@ struct rights {
 
 bool rights_init(struct front *front);
 void rights_free(struct front *front);
-/* Takes these users, or at version 0 the named ones. False, and nothing has changed: no memory, or no list. */
+/* Takes these users or changes, or at version 0 the named users. False: no memory, or no list. The copy may then have
+ * some of the changes, but keeps its version. */
 bool rights_adopt(struct front *front, uint64_t version, struct span list);
+/* Appends the table by which the node is to go if it restarts without a quorum. MQTT needs a quorum anyway, so a large
+ * table leaves the devices out. False: the heap is full. */
+bool rights_table(const struct front *front, struct buffer *out);
 /* After a change: holds what connections are and do against the users, and closes those that must end. */
 void rights_review_all(struct front *front);
 /* False: it must end. */
@@ -74,6 +78,8 @@ bool rights_may_hear(const struct connection *connection, unsigned topic_kind, s
 
 /* ---- rights_learn.c ---- */
 
+/* The copy has changed, so the host is to store it. */
+void rights_keep_soon(struct front *front);
 void rights_turn(struct front *front);
 int64_t rights_next_ns(const struct front *front);
 bool rights_are_idle(const struct front *front);

@@ -58,12 +58,12 @@ void front_acl_save(struct front_call *call, struct buffer *reply)
     char error[USER_ERROR_SIZE] = "ERR ";
     buffer_clear(&front->text);
     /* With room for all, no rule can be missing. */
-    if (front->options.acl_file == NULL || !buffer_reserve(&front->text, 4 * rights->users.table.size)) {
+    if (front->options.acl_file == NULL || !buffer_reserve(&front->text, 4 * rights->users.bytes)) {
         (void)reply_error(reply, front->options.acl_file == NULL ? RIGHTS_NO_FILE : "OOM no memory left for the file");
         return;
     }
     for (uint32_t i = 0; i < rights->users.count; i++) {
-        rights_print_user(&front->text, rights->users.list[i].name, rights->users.list[i].text);
+        rights_print_user(&front->text, rights->users.list[i]->name, rights->users.list[i]->text);
         front_print(&front->text, "\n");
     }
     if (!can_be_read(front, buffer_span(&front->text), reply))

@@ -59,8 +59,8 @@ static void lose_track(struct front *front)
 
 bool rights_question(const struct front *front, struct buffer *out)
 {
-    struct span known = span_of(front->rights.users.table.data, front->rights.users.confirmed ? USERS_VERSION_SIZE : 0);
-    return access_compose(out, OP_USERS, &known, 1);
+    const struct users *users = &front->rights.users;
+    return users->confirmed ? users_question(users, out) : access_compose(out, OP_USERS, &(struct span){0}, 1);
 }
 
 static struct span table_in(struct span answer)
@@ -86,9 +86,11 @@ bool rights_look_here(struct front *front)
     if (version <= front->rights.users.version)
         return true;
     struct buffer answer;
-    struct span none = span_string("");
+    uint8_t known[USERS_VERSION_SIZE + 1] = {0};
+    store_u64(known, front->rights.users.version);
+    struct span since = span_of(known, front->rights.users.confirmed ? sizeof known : 0);
     buffer_init(&answer, front->heap);
-    if (!access_read_here(&front->access, 0, OP_USERS, &none, &answer) || !rights_heard(front, buffer_span(&answer)))
+    if (!access_read_here(&front->access, 0, OP_USERS, &since, &answer) || !rights_heard(front, buffer_span(&answer)))
         lose_track(front);
     buffer_free(&answer);
     return true;
@@ -97,8 +99,8 @@ bool rights_look_here(struct front *front)
 static bool are_as_named(const struct rights *rights)
 {
     struct span list = buffer_span(&rights->named), name, text;
-    for (const struct known_user *user = rights->users.list; user < rights->users.list + rights->users.count; user++)
-        if (!users_next(&list, &name, &text) || !span_equal(name, user->name) || !span_equal(text, user->text))
+    for (struct known_user *const *user = rights->users.list; user < rights->users.list + rights->users.count; user++)
+        if (!users_next(&list, &name, &text) || !span_equal(name, (*user)->name) || !span_equal(text, (*user)->text))
             return false;
     return list.size == 0;
 }
@@ -211,10 +213,21 @@ bool rights_await_cluster(struct connection *connection)
 
 /* ---- each turn ---- */
 
+/* Many users take long to go through, so their changes are gathered: for a second, if they have 8 MiB. */
+void rights_keep_soon(struct front *front)
+{
+    size_t bytes = front->rights.users.bytes;
+    int64_t at_ns = front->now_ns + (bytes > USERS_FEW_BYTES ? (int64_t)(bytes >> 13) * NS_PER_MS : 0);
+    front->rights.keep_ns = at_ns < front->rights.keep_ns ? at_ns : front->rights.keep_ns;
+}
+
 static void keep(struct front *front)
 {
     const struct front_host *host = &front->options.host;
-    bool kept = host->users == NULL || host->users->keep(host->context, buffer_span(&front->rights.users.table));
+    struct buffer table = {.heap = front->heap};
+    bool kept = host->users == NULL ||
+                (rights_table(front, &table) && host->users->keep(host->context, buffer_span(&table)));
+    buffer_free(&table);
     front->rights.keep_ns = kept ? INT64_MAX : front->now_ns + 10 * POLL_NS;
 }
 

@@ -43,7 +43,10 @@ static void handed_over_logins_wait_for_the_users(void **state)
     pass(2000);
     ask(admin, "ACL SETUSER gone on >p ~* +@all", "+OK");
     start(3, false);
-    front_users_recall(fronts[3], buffer_span(&fronts[1]->rights.users.table));
+    struct buffer table = {.heap = fronts[1]->heap};
+    assert_true(rights_table(fronts[1], &table));
+    front_users_recall(fronts[3], buffer_span(&table));
+    buffer_free(&table);
     ask(admin, "ACL DELUSER gone", ":1");
     struct connection *known = connect_to(3), *deleted = connect_to(3);
     struct span hash = connection_password_hash(app);
@@ -144,12 +147,52 @@ static void the_default_user_has_limits_and_the_embedding_program_none(void **st
     ask(own, "ACL SETUSER default off;SET a 1", "+OK +OK");
 }
 
+static void expect_equal_copies(void)
+{
+    struct buffer tables[4];
+    for (uint32_t id = 1; id <= 3; id++) {
+        tables[id] = (struct buffer){.heap = fronts[id]->heap};
+        assert_true(rights_table(fronts[id], &tables[id]));
+        assert_true(span_equal(buffer_span(&tables[id]), buffer_span(&tables[1])));
+        assert_int_equal(fronts[id]->rights.users.bytes, tables[id].size - USERS_VERSION_SIZE);
+    }
+    for (uint32_t id = 1; id <= 3; id++)
+        buffer_free(&tables[id]);
+}
+
+/* The first two nodes follow the changes, and the third reads the whole table when it starts. */
+static void copies_that_follow_the_changes_stay_whole(void **state)
+{
+    (void)state;
+    char command[96];
+    stop(3);
+    pass(2000);
+    for (unsigned i = 0; i < 400; i++) {
+        unsigned user = i * i % 47;
+        if (i % 5 == 0)
+            snprintf(command, sizeof command, "ACL DELUSER u%u;ACL SETUSER u%u on", user, i % 2 == 0 ? user : i);
+        else
+            snprintf(command, sizeof command, "ACL SETUSER u%u ~k%u;ACL SETUSER app ~b%u", user, i, i % 7);
+        ask(admin, command, "*+OK");
+    }
+    ask(app, "SET b6 1", "+OK");
+    start(3, false);
+    join_third();
+    pass(2000);
+    expect_equal_copies();
+    ask(admin, "MULTI;ACL DELUSER app;ACL SETUSER app on >p ~a* +@all;EXEC", "*+OK*");
+    pass(500);
+    assert_true(connection_closing(app));
+    expect_equal_copies();
+}
+
 int main(void)
 {
 #define TEST(function) cmocka_unit_test_setup_teardown(function, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(a_node_that_missed_the_change_lets_no_write_in),
         TEST(handed_over_logins_wait_for_the_users),
+        TEST(copies_that_follow_the_changes_stay_whole),
         TEST(changes_at_two_nodes_both_count),
         TEST(transactions_are_judged_again_at_exec),
         TEST(scripts_have_the_rights_of_their_user),

@@ -1,31 +1,56 @@
-/* A front's copy of the users (rights.h). It is replaced whole; connections find their user in the new one by name. */
+/* A front's copy of the users (rights.h). Each user is a block that stays in place while the user exists. */
+#include "base/array.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/rights/rights_state.h"
+#include "service/users/user_roles.h"
 
 enum { LOG_COUNT_USUAL = 128 };
 
-static struct known_user user_of(struct span name, struct span text)
+static bool is_device(const struct known_user *user)
 {
-    struct known_user user = {.name = name, .text = text, .selectors = user_selectors(text)};
+    struct span selectors = user->selectors;
+    for (struct selector selector; user_next_selector(&selectors, &selector);)
+        if (selector.keys.size > 0)
+            return false;
+    return !span_equal(user->name, span_string(USER_DEFAULT)) && roles_rules(user->text).size == 0 &&
+           user_judge(user->selectors, &(struct user_request){.spec = command_by_op(OP_INFO)}).kind == DENIED_COMMAND;
+}
+
+static struct known_user user_of(const struct users *users, struct span name, struct span text)
+{
+    struct known_user user = {.name = name, .text = text, .selectors = user_selectors(text), .all = users};
     user.consistency = user_consistency(text);
     user.restricted = !user_may_do_all(user.selectors);
+    user.is_device = is_device(&user);
     for (enum user_limit limit = 0; limit < USER_LIMIT_COUNT; limit++)
         user.limits[limit] = user_limit(text, limit);
     return user;
+}
+
+static void user_free(struct front *front, struct known_user *user)
+{
+    heap_free(front->heap, (void *)user->name.data);
+    heap_free(front->heap, user);
+}
+
+static void hear(void *front, struct span answer)
+{
+    if (((struct front *)front)->rights.users.confirmed)
+        (void)rights_heard(front, answer);
 }
 
 bool rights_init(struct front *front)
 {
     struct rights *rights = &front->rights;
     *rights = (struct rights){
-        .owner = user_of(span_string(USER_DEFAULT), span_string(USER_DEFAULT_TEXT)),
-        .nobody = user_of(span_string(USER_DEFAULT), span_string(" off\n\n\n\n\n -@all\n")),
-        .users.keeper = {front, rights_log_outside, limits_charge_outside, limits_take_outside, limits_count_outside},
+        .owner = user_of(&rights->users, span_string(USER_DEFAULT), span_string(USER_DEFAULT_TEXT)),
+        .nobody = user_of(&rights->users, span_string(USER_DEFAULT), span_string(" off\n\n\n\n\n -@all\n")),
+        .users.keeper = {front, rights_log_outside, limits_charge_outside, limits_take_outside, limits_count_outside,
+                         audit_outside_change, hear},
         .users.confirmed = front->options.users_patience_ns == 0,
         .keep_ns = INT64_MAX,
         .log_count_max = LOG_COUNT_USUAL,
     };
-    buffer_init(&rights->users.table, front->heap);
     buffer_init(&rights->named, front->heap);
     return rights_adopt(front, 0, (struct span){0});
 }
@@ -33,7 +58,8 @@ bool rights_init(struct front *front)
 void rights_free(struct front *front)
 {
     rights_log_trim(front, 0);
-    buffer_free(&front->rights.users.table);
+    for (uint32_t i = 0; i < front->rights.users.count; i++)
+        user_free(front, front->rights.users.list[i]);
     buffer_free(&front->rights.named);
     heap_free(front->heap, front->rights.users.list);
 }
@@ -105,61 +131,165 @@ void rights_review_all(struct front *front)
     }
 }
 
-/* ---- a new copy ---- */
+/* ---- changes ---- */
 
-static bool table_make(struct buffer *table, uint64_t version, struct span list)
+struct adoption {
+    struct front *front;
+    struct users *users;
+    struct known_user *gone;
+    bool revokes; /* a user that was there has changed, or is gone */
+};
+
+static void retire(struct adoption *adoption, struct known_user *user)
 {
-    if (buffer_grow(table, USERS_VERSION_SIZE) == NULL)
-        return false;
-    store_u64(table->data, version);
-    if (list.size > 0)
-        return buffer_append(table, list.data, list.size);
-    return version == 0 && users_append(table, span_string(USER_DEFAULT), span_string(USER_DEFAULT_TEXT));
+    adoption->users->bytes -= users_listed_size(user->name, user->text);
+    adoption->revokes = user->is_gone = true;
+    user->next_gone = adoption->gone;
+    adoption->gone = user;
 }
 
-/* The former copy is still there. */
-static void rebind_outside(struct rights *rights)
+/* Returns the user that has this name and text from now on. `old` may be NULL. NULL: the heap is full, and `old` stays.
+ */
+static struct known_user *renew(struct adoption *adoption, struct known_user *old, struct span name, struct span text)
 {
-    for (struct outside_place *place = rights->outside; place != NULL; place = place->next) {
-        const struct known_user *former = place->user;
-        place->user = former != NULL && !former->succeeded ? users_find(&rights->users, former->name) : NULL;
-        if (place->user != NULL)
-            place->user->connections++;
+    struct heap *heap = adoption->front->heap;
+    bool is_reborn = old != NULL && users_birth(old->text) != users_birth(text);
+    if (old != NULL && !is_reborn && span_equal(old->text, text))
+        return old;
+    bool stays = old != NULL && (!is_reborn || adoption->users->version == 0);
+    uint8_t *block = heap_alloc(heap, name.size + USERS_VERSION_SIZE + text.size);
+    struct known_user *user = stays || block == NULL ? old : heap_alloc(heap, sizeof *user);
+    if (block == NULL || user == NULL) {
+        heap_free(heap, block);
+        return NULL;
     }
+    memcpy(block, name.data, name.size);
+    memcpy(block + name.size, text.data - USERS_VERSION_SIZE, USERS_VERSION_SIZE + text.size);
+    struct known_user made = user_of(adoption->users, span_of(block, name.size),
+                                     span_of(block + name.size + USERS_VERSION_SIZE, text.size));
+    adoption->users->bytes += users_listed_size(name, text);
+    if (stays) {
+        made.connections = old->connections;
+        made.paid_ns = old->limits[USER_RATE] == made.limits[USER_RATE] ? old->paid_ns : 0;
+        adoption->users->bytes -= users_listed_size(old->name, old->text);
+        adoption->revokes = true;
+        heap_free(heap, (void *)old->name.data);
+    } else if (old != NULL) {
+        old->succeeded = true;
+        retire(adoption, old);
+    }
+    *user = made;
+    return user;
+}
+
+/* Even if memory runs out, the list stays sorted and keeps "default". */
+static bool take_list(struct adoption *adoption, struct span list)
+{
+    struct users *users = adoption->users;
+    struct heap *heap = adoption->front->heap;
+    uint32_t listed = users_count(list), capacity = listed + users->count, count = 0, place = 0;
+    struct known_user **merged = listed > 0 ? heap_alloc(heap, capacity * sizeof *merged) : NULL;
+    if (merged == NULL)
+        return false;
+    bool whole = true;
+    for (struct span name, text; whole && users_next(&list, &name, &text);) {
+        while (place < users->count && span_compare(users->list[place]->name, name) < 0)
+            retire(adoption, users->list[place++]);
+        bool is_there = place < users->count && span_equal(users->list[place]->name, name);
+        whole = (merged[count] = renew(adoption, is_there ? users->list[place] : NULL, name, text)) != NULL;
+        count += whole;
+        place += whole && is_there;
+    }
+    for (; place < users->count; place++)
+        if (whole)
+            retire(adoption, users->list[place]);
+        else
+            merged[count++] = users->list[place];
+    heap_free(heap, users->list);
+    users->list = merged;
+    users->count = count;
+    users->capacity = capacity;
+    return whole;
+}
+
+/* An empty record removes the user. */
+static bool take_change(struct adoption *adoption, struct span name, struct span record)
+{
+    struct users *users = adoption->users;
+    uint32_t place = users_place_of(users, name);
+    struct known_user *old = users_find(users, name), *user = NULL;
+    if (record.size <= USERS_VERSION_SIZE) {
+        if (span_equal(name, span_string(USER_DEFAULT)))
+            return false;
+        if (old == NULL)
+            return true;
+        retire(adoption, old);
+        memmove(users->list + place, users->list + place + 1, (--users->count - place) * sizeof user);
+        return true;
+    }
+    if (user_name_check(name) != NULL || record.size > USERS_VERSION_SIZE + USER_SIZE_MAX ||
+        !array_reserve(adoption->front->heap, &users->list, &users->capacity, users->count + 1) ||
+        (user = renew(adoption, old, name, span_from(record, USERS_VERSION_SIZE))) == NULL)
+        return false;
+    if (old == NULL)
+        memmove(users->list + place + 1, users->list + place, (users->count++ - place) * sizeof user);
+    users->list[place] = user;
+    return true;
+}
+
+static bool take(struct adoption *adoption, uint64_t version, struct span list)
+{
+    struct rights *rights = &adoption->front->rights;
+    struct span changes = list, name, record;
+    if (version == 0 && rights->named.size > 0)
+        return take_list(adoption, buffer_span(&rights->named));
+    if (version == 0) {
+        struct buffer usual = {.heap = adoption->front->heap};
+        bool taken = users_append(&usual, span_string(USER_DEFAULT), span_string(USER_DEFAULT_TEXT)) &&
+                     take_list(adoption, buffer_span(&usual));
+        buffer_free(&usual);
+        return taken;
+    }
+    if (!argument_next(&changes, &name) || name.size > 0)
+        return take_list(adoption, list);
+    while (argument_next(&changes, &name))
+        if (!argument_next(&changes, &record) || !take_change(adoption, name, record))
+            return false;
+    return changes.size == 0;
 }
 
 bool rights_adopt(struct front *front, uint64_t version, struct span list)
 {
     struct rights *rights = &front->rights;
-    struct buffer table, old_table = rights->users.table;
+    struct adoption adoption = {.front = front, .users = &rights->users};
     front_wake(front, FRONT_PART_rights);
-    buffer_init(&table, front->heap);
-    bool made = table_make(&table, version, version == 0 ? buffer_span(&rights->named) : list);
-    list = span_from(buffer_span(&table), USERS_VERSION_SIZE);
-    uint32_t count = made ? users_count(list) : 0;
-    struct known_user *users = count > 0 ? heap_alloc(front->heap, count * sizeof *users) : NULL;
-    if (users == NULL) {
-        buffer_free(&table);
-        return false;
+    bool taken = take(&adoption, version, list);
+    if (taken && version != rights->users.version)
+        rights_keep_soon(front);
+    rights->users.version = taken ? version : rights->users.version;
+    rights->users.revocations += adoption.revokes;
+    for (struct outside_place *place = rights->outside; adoption.gone != NULL && place != NULL; place = place->next)
+        if (place->user != NULL && place->user->is_gone)
+            place->user = NULL;
+    if (adoption.revokes || !rights->users.confirmed)
+        rights_review_all(front);
+    for (struct known_user *user; (user = adoption.gone) != NULL; user_free(front, user))
+        adoption.gone = user->next_gone;
+    return taken;
+}
+
+bool rights_table(const struct front *front, struct buffer *out)
+{
+    const struct users *users = &front->rights.users;
+    uint8_t version[USERS_VERSION_SIZE];
+    store_u64(version, users->version);
+    bool whole = buffer_append(out, version, sizeof version);
+    for (uint32_t i = 0; whole && i < users->count; i++) {
+        const struct known_user *user = users->list[i];
+        if (!user->is_device || users->bytes <= USERS_FEW_BYTES)
+            whole = command_argument(out, user->name) &&
+                    command_argument(
+                        out, span_of(user->text.data - USERS_VERSION_SIZE, USERS_VERSION_SIZE + user->text.size));
     }
-    struct known_user *user = users, *old_users = rights->users.list;
-    for (struct span name, text; users_next(&list, &name, &text); user++) {
-        struct known_user *before = users_find(&front->rights.users, name);
-        *user = user_of(name, text);
-        if (before != NULL)
-            before->succeeded = rights->users.version > 0 && users_birth(before->text) != users_birth(text);
-        if (before != NULL && before->limits[USER_RATE] == user->limits[USER_RATE])
-            user->paid_ns = before->paid_ns;
-    }
-    if (version != rights->users.version)
-        rights->keep_ns = front->now_ns;
-    rights->users.table = table;
-    rights->users.version = version;
-    rights->users.list = users;
-    rights->users.count = count;
-    rebind_outside(rights);
-    rights_review_all(front);
-    heap_free(front->heap, old_users);
-    buffer_free(&old_table);
-    return true;
+    return whole;
 }

@@ -5,10 +5,11 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include "tools/moving/etcd/etcd_pages.h"
 #include "tools/moving/etcd/etcd_target.h"
 #include "tools/moving/import.h"
 
-enum { PAGE_KEYS_FIRST = 128, PAGE_KEYS_MAX = 1 << 16, PAGE_BYTES = 8 << 20, TXN_KEYS = 16, RESPONSES_MAX = 256 };
+enum { TXN_KEYS = 16, RESPONSES_MAX = 256 };
 enum { IDLE_MS = 20 };
 
 struct etcd_import {
@@ -146,50 +147,17 @@ static void follow_until_switch(struct etcd_import *import)
 
 /* ---- copying ---- */
 
-/* etcd counts all remaining keys for each page, so pages grow as far as the sizes of the values allow. */
-static int64_t next_limit(int64_t limit, size_t bytes)
-{
-    if (bytes > PAGE_BYTES)
-        return (limit + 1) / 2;
-    return bytes < PAGE_BYTES / 2 && limit < PAGE_KEYS_MAX ? 2 * limit : limit;
-}
-
-/* Large values may follow small ones, and make a page that the source refuses to send, or takes too long to build. */
-static Etcdserverpb__RangeResponse *ask_page(struct etcd_link *source, Etcdserverpb__RangeRequest *request)
-{
-    static const char path[] = "/etcdserverpb.KV/Range";
-    Etcdserverpb__RangeResponse *page;
-    while ((page = etcd_link_call(source, path, &request->base, &etcdserverpb__range_response__descriptor)) == NULL) {
-        bool is_too_large = source->status.code == GRPC_RESOURCE_EXHAUSTED && request->limit > 1;
-        if (!etcd_link_recover(source) && !is_too_large)
-            etcd_link_fail(source, path);
-        request->limit = request->limit > PAGE_KEYS_FIRST ? PAGE_KEYS_FIRST : (request->limit + 1) / 2;
-    }
-    return page;
-}
-
 /* Returns the revision of the last page. */
 static int64_t copy_keys(struct etcd_import *import)
 {
-    Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
-    struct buffer from = {0};
+    struct etcd_pages pages = {.link = &import->source};
     int64_t copied = 0, revision = 0;
-    request.key = request.range_end = etcd_all_keys();
-    request.limit = PAGE_KEYS_FIRST;
-    for (bool more = true; more;) {
-        Etcdserverpb__RangeResponse *page = ask_page(&import->source, &request);
+    for (Etcdserverpb__RangeResponse *page; (page = etcd_next_page(&pages)) != NULL;) {
         for (size_t i = 0; i < page->n_kvs; i++) {
             page->kvs[i]->lease = 0;
             etcd_target_add(&import->target, page->kvs[i]);
         }
         etcd_target_flush(&import->target, revision = page->header->revision);
-        if ((more = page->more && page->n_kvs > 0)) {
-            buffer_clear(&from);
-            moving_append(&from, etcd_span(page->kvs[page->n_kvs - 1]->key));
-            moving_append(&from, span_of("", 1));
-            request.key = (ProtobufCBinaryData){from.size, from.data};
-            request.limit = next_limit(request.limit, protobuf_c_message_get_packed_size(&page->base));
-        }
         if (moving_progress_due())
             moving_say("copying: %" PRId64 " of %" PRId64 " keys", copied + (int64_t)page->n_kvs, copied + page->count);
         copied += (int64_t)page->n_kvs;
@@ -199,7 +167,6 @@ static int64_t copy_keys(struct etcd_import *import)
             (void)follow_some(import, 0);
         }
     }
-    buffer_free(&from);
     moving_say("copied: keys %" PRId64, copied);
     return revision;
 }
@@ -264,7 +231,7 @@ static int64_t move_leases(struct etcd_import *import)
             etcd_link_ask(&import->source, "/etcdserverpb.Lease/LeaseTimeToLive", &request.base,
                           &etcdserverpb__lease_time_to_live_response__descriptor);
         if (lease->grantedttl > 0)
-            etcd_target_grant(&import->target, request.id, lease->grantedttl);
+            etcd_grant(&import->target.link, request.id, lease->grantedttl);
         for (size_t at = 0; at < lease->n_keys; at += TXN_KEYS)
             attach_keys(import, request.id, lease->keys + at, lease->n_keys - at);
         etcd_free(lease);

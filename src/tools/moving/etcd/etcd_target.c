@@ -50,8 +50,9 @@ void etcd_target_flush(struct etcd_target *target, int64_t revision)
         if (link->status.code == GRPC_UNIMPLEMENTED)
             moving_fail("the server at %s is not lockstep; %s", link->address, link->where_hint);
         if (target->count == 1 && target->bytes > ETCD_REQUEST_BYTES_MAX)
-            moving_fail("the key %s has %zu bytes with its value, and a request to the cluster may have 1.5 MiB",
-                        moving_quoted(etcd_span(target->kvs[0]->key)), target->bytes);
+            moving_fail(
+                "the key %s has %zu bytes with its value, which the cluster refuses; raise --etcd-max-request-bytes from 1.5 MiB",
+                moving_quoted(etcd_span(target->kvs[0]->key)), target->bytes);
         if (link->status.code != GRPC_OUT_OF_RANGE)
             etcd_link_fail(link, path);
     }
@@ -80,16 +81,16 @@ static void ask_lease(struct etcd_link *link, const char *path, const ProtobufCM
     etcd_free(message);
 }
 
-void etcd_target_grant(struct etcd_target *target, int64_t id, int64_t ttl)
+void etcd_grant(struct etcd_link *link, int64_t id, int64_t ttl)
 {
     Etcdserverpb__LeaseGrantRequest request = ETCDSERVERPB__LEASE_GRANT_REQUEST__INIT;
     request.id = id;
     request.ttl = ttl;
-    ask_lease(&target->link, "/etcdserverpb.Lease/LeaseGrant", &request.base,
-              &etcdserverpb__lease_grant_response__descriptor, GRPC_FAILED_PRECONDITION);
+    ask_lease(link, "/etcdserverpb.Lease/LeaseGrant", &request.base, &etcdserverpb__lease_grant_response__descriptor,
+              GRPC_FAILED_PRECONDITION);
 }
 
-static void delete_all(struct etcd_link *link, const Etcdserverpb__LeaseLeasesResponse *leases)
+void etcd_delete_all(struct etcd_link *link, const Etcdserverpb__LeaseLeasesResponse *leases)
 {
     Etcdserverpb__DeleteRangeRequest deletion = ETCDSERVERPB__DELETE_RANGE_REQUEST__INIT;
     deletion.key = deletion.range_end = etcd_all_keys();
@@ -103,18 +104,23 @@ static void delete_all(struct etcd_link *link, const Etcdserverpb__LeaseLeasesRe
     }
 }
 
-void etcd_target_open(struct etcd_target *target, struct etcd_census source, bool replace, int64_t patience_ns)
+struct etcd_link etcd_link_to_cluster(int64_t patience_ns)
 {
     struct cluster_login login = cluster_login_of_process(ETCD_SILENCE_MS);
-    target->link = (struct etcd_link){
+    return (struct etcd_link){
         .name = "the cluster",
-        .where_hint = "for an import from etcd, -p and -a must name the nodes' --etcd-port or --etcd-tls-port",
+        .where_hint = "for etcd's keys, -p and -a must name the nodes' --etcd-port or --etcd-tls-port",
         .login_hint = "--user must be allowed to read, put and delete all keys, with its password in REDISCLI_AUTH",
         .addresses = addresses_of_process(),
         .user = login.user != NULL ? login.user : "default",
         .password = login.password,
         .reach = login.reach,
         .patience_ns = patience_ns};
+}
+
+void etcd_target_open(struct etcd_target *target, struct etcd_census source, bool replace, int64_t patience_ns)
+{
+    target->link = etcd_link_to_cluster(patience_ns);
     struct etcd_census census = etcd_census(&target->link, true);
     if (census.cluster_id == source.cluster_id)
         moving_fail("%s belongs to the source itself; %s", target->link.address, target->link.where_hint);
@@ -127,6 +133,6 @@ void etcd_target_open(struct etcd_target *target, struct etcd_census source, boo
     target->revision = census.revision;
     etcd_target_flush(target, source.revision); /* only lockstep takes this, so no other server is emptied */
     if (!empty)
-        delete_all(&target->link, leases);
+        etcd_delete_all(&target->link, leases);
     etcd_free(leases);
 }

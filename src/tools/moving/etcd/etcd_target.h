@@ -25,6 +25,12 @@ ProtobufCBinaryData etcd_all_keys(void);
 /* Of either cluster. Counting the keys takes time, and without it the count is 0. */
 struct etcd_census etcd_census(struct etcd_link *link, bool counts);
 Etcdserverpb__LeaseLeasesResponse *etcd_leases(struct etcd_link *link);
+/* It may exist already. */
+void etcd_grant(struct etcd_link *link, int64_t id, int64_t ttl);
+/* All keys, and these leases. */
+void etcd_delete_all(struct etcd_link *link, const Etcdserverpb__LeaseLeasesResponse *leases);
+/* To the addresses of this process (admin/addresses.h). */
+struct etcd_link etcd_link_to_cluster(int64_t patience_ns);
 
 /* Makes sure that it is lockstep, and empty. With `replace` it deletes all keys and leases. */
 void etcd_target_open(struct etcd_target *target, struct etcd_census source, bool replace, int64_t patience_ns);
@@ -32,6 +38,5 @@ void etcd_target_open(struct etcd_target *target, struct etcd_census source, boo
 void etcd_target_add(struct etcd_target *target, Mvccpb__KeyValue *kv);
 /* Loads what has been added. Afterwards the cluster's revision is above that one. */
 void etcd_target_flush(struct etcd_target *target, int64_t revision);
-void etcd_target_grant(struct etcd_target *target, int64_t id, int64_t ttl);
 
 #endif
