@@ -110,8 +110,8 @@ def revisions(reply):
 
 def check_slow_watchers(port, figures):
     """Three streams of one connection watch a key while 8 MB of it change. Only stream 5 has an open window. Stream 1
-    gets one while the history, which keeps 100 revisions, still has its events, and stream 3 when they are compacted, but
-    have not been freed yet."""
+    gets one while the history, which keeps 100 revisions, still has its events, and stream 3 when they are compacted,
+    but have not been freed yet."""
     def open_window(stream):
         connection.sendall(frame(WINDOW_UPDATE, 0, stream, struct.pack(">I", 1 << 30)))
 

@@ -19,6 +19,7 @@ enum {
     BATCH_EXTRA_SIZE = COMMAND_HEADER_SIZE + ARGUMENT_HEADER_SIZE + BROKER_BATCH_HEAD_SIZE,
     REST_MS = 5,    /* while a step waits for memory */
     LOOK_MS = 20,   /* while the group is not there */
+    WAKE_MS = 250,  /* while an answer is awaited; a turn that is as much late follows a pause of this node */
     PROBE_MS = 1000 /* of silence, after which the link asks whether it still holds */
 };
 
@@ -44,7 +45,8 @@ struct course {
     int64_t waiting_ns; /* since then steps wait without a request being under way; 0: they do not */
     int64_t starved_ns; /* since then the step at `done` waits for memory; 0: it does not */
     int64_t heard_ns;
-    char loss[320]; /* not empty: it is lost, and the front is yet to hear */
+    int64_t awake_ns, resumed_ns; /* this node has last been seen running, and has last ended a pause */
+    char loss[320];               /* not empty: it is lost, and the front is yet to hear */
 };
 
 struct broker_link {
@@ -156,6 +158,31 @@ static void on_answer(void *context, uint64_t cookie, const struct answer *answe
         lose_for(link, "the group " BROKER_GROUP " has given this node up; connect again");
     else
         take_answer(link, (enum request)(cookie >> KIND_SHIFT & 3), (uint32_t)cookie, &read);
+}
+
+static bool awaits_answer(const struct course *course)
+{
+    return course->under_way > 0 || course->probing;
+}
+
+static void note_pause(struct course *course, int64_t now_ns)
+{
+    if (awaits_answer(course) && now_ns - course->awake_ns > 2 * WAKE_MS * NS_PER_MS) {
+        course->resumed_ns = now_ns;
+        course->starved_ns = 0;
+    }
+    course->awake_ns = now_ns;
+}
+
+/* A request whose time has run out while this node stood still gets that time again. */
+static bool waits(void *context, uint64_t cookie)
+{
+    struct broker_link *link = context;
+    int64_t now_ns = access_clock_ns(&link->access);
+    note_pause(&link->course, now_ns);
+    return !ask_has_cookie(cookie) && (cookie >> GENERATION_SHIFT) % GENERATIONS == link->generation &&
+           link->course.resumed_ns != 0 &&
+           now_ns - link->course.resumed_ns < node_request_timeout_ns(link->access.node);
 }
 
 /* ---- handing in ---- */
@@ -317,6 +344,7 @@ static void close_link(struct broker_link *link)
 bool broker_link_turn(struct broker_link *link, int64_t now_ns)
 {
     (void)access_turn(&link->access, now_ns);
+    note_pause(&link->course, now_ns);
     /* The steps of an open link are lost with its group, so they need no new one. */
     link->group.is_unneeded = link->on_demand && (link->steps.size == 0 || link->course.tie != 0);
     service_group_turn(&link->group, &link->access);
@@ -335,7 +363,8 @@ int64_t broker_link_next_ns(const struct broker_link *link)
     int64_t now_ns = link->access.now_ns, next_ns = link->due ? now_ns : probe_at_ns(course);
     const int64_t times[] = {ask_next_ns(&link->access), service_group_next_ns(&link->group),
                              course->again_ns > now_ns ? course->again_ns : INT64_MAX,
-                             course->waiting_ns != 0 ? now_ns + LOOK_MS * NS_PER_MS : INT64_MAX};
+ awaits_answer(course) ? now_ns + WAKE_MS * NS_PER_MS : INT64_MAX,
+ course->waiting_ns != 0 ? now_ns + LOOK_MS * NS_PER_MS : INT64_MAX};
     for (size_t i = 0; i < sizeof times / sizeof *times; i++)
         next_ns = times[i] < next_ns ? times[i] : next_ns;
     return next_ns;
@@ -362,6 +391,11 @@ void broker_link_add(struct broker_link *link, const struct broker_step *step)
 bool broker_link_has_room(const struct broker_link *link)
 {
     return link->steps.size - link->course.done < WAITING_BYTES_MAX;
+}
+
+bool broker_link_is_done(const struct broker_link *link)
+{
+    return link->course.done == link->steps.size;
 }
 
 size_t broker_link_step_bytes_max(const struct broker_link *link)
@@ -398,8 +432,10 @@ struct broker_link *broker_link_create(const struct access_setup *setup, const c
     link->listener = *listener;
     link->steps.heap = setup->heap;
     link->generation = 1;
-    node_set_door(setup->node, &(struct node_door){
-                                   .context = link, .number = setup->door, .answer = on_answer, .tied = on_tie_news});
+    node_set_door(
+        setup->node,
+        &(struct node_door){
+            .context = link, .number = setup->door, .answer = on_answer, .waits = waits, .tied = on_tie_news});
     return link;
 }
 

@@ -5,8 +5,8 @@
  * serves them if all their subscribers are at this node.
  *
  * A link is *lost* when the group has given this node up, has not answered within the request timeout, or has kept a
- * step waiting for memory for that long. The front then closes all connections for which it has added a step, and adds
- * no DISCONNECT for them. The next step opens a new link. */
+ * step waiting for memory for that long. A pause of this node does not count. The front then closes all connections for
+ * which it has added a step, and adds no DISCONNECT for them. The next step opens a new link. */
 #ifndef LOCKSTEP_ACCESS_BROKER_LINK_H
 #define LOCKSTEP_ACCESS_BROKER_LINK_H
 
@@ -40,6 +40,8 @@ struct access *broker_link_access(struct broker_link *link);
 void broker_link_add(struct broker_link *link, const struct broker_step *step);
 /* False: many steps are waiting, so the front should stop reading from its clients. Steps can still be added. */
 bool broker_link_has_room(const struct broker_link *link);
+/* Has the broker executed all steps? */
+bool broker_link_is_done(const struct broker_link *link);
 /* The most that the texts and bytes of one step may have together. A larger step loses the link. */
 size_t broker_link_step_bytes_max(const struct broker_link *link);
 

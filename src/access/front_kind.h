@@ -113,6 +113,7 @@ struct front_kind {
     struct front_option port, host;
     bool lists_nodes; /* it tells clients where the other nodes serve them, so the nodes tell each other their hosts */
     struct front_tls_port tls;
+    struct front_option proxies; /* lists those whose connections begin with the PROXY protocol; may be all zeros */
     struct front_option options[FRONT_OPTIONS_MAX]; /* up to the first without a name */
     uint32_t connections_max;                       /* the host keeps so many file descriptors for it */
 

@@ -195,6 +195,8 @@ struct service {
     /* It speaks from LEVEL_TYPES on, and has neither voice nor news before the first request that names its connection:
      * a group that never gets one pays nothing. */
     bool speaks_on_demand;
+    /* A node that is silent, but still connected, stays in its view for at least so long. */
+    int64_t pause_ns;
 
     /* A checkpoint of the state as of checkpoint_begin, written piece by piece while deliveries go on: node/ calls
      * checkpoint_next until it returns false, each call appends some bytes (about `bytes` of them) to `out`; a piece

@@ -288,6 +288,9 @@ void config_options_add_fronts(void)
         }
         (void)add_front_option(&kind->host, OPTION_TEXT, at + offsetof(struct host_front_options, host),
                                sizeof(char *));
+        if (kind->proxies.name != NULL)
+            (void)add_front_option(&kind->proxies, OPTION_TEXT, at + offsetof(struct host_front_options, proxies),
+                                   sizeof(char *));
         at += offsetof(struct host_front_options, values);
         for (uint32_t i = 0; i < front_kind_option_count(kind); i++)
             (void)add_front_option(&kind->options[i], OPTION_TEXT, at + i * sizeof(char *), sizeof(char *));

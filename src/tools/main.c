@@ -28,6 +28,7 @@ static const struct subcommand *const commands[] = {
     &cli_shard,
     &cli_saga,
     &cli_name,
+    &cli_mqtt,
     &cli_backup,
     &cli_restore,
     &cli_recover,

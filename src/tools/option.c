@@ -27,7 +27,7 @@ static const struct unit units[][10] = {
     [OPTION_TIME] = {{"", NS_PER_MS}, {"us", NS_PER_US}, {"ms", NS_PER_MS}, {"s", NS_PER_S}, {"m", 60 * NS_PER_S},
                      {"h", 3600 * NS_PER_S}},
     [OPTION_SECONDS] = {{"", NS_PER_S}, {"ms", NS_PER_MS}, {"s", NS_PER_S}, {"m", 60 * NS_PER_S},
-                        {"h", 3600 * NS_PER_S}},
+                        {"h", 3600 * NS_PER_S}, {"d", 86400 * NS_PER_S}},
 };
 
 /* That fraction of a unit, rounded down. `digits` stand after the decimal point. */

@@ -11,6 +11,7 @@
 #include <jansson.h>
 
 #include "admin/node_view.h"
+#include "base/escape.h"
 #include "tools/cli.h"
 #include "tools/reach_options.h"
 #include "tools/watch/can_stop.h"
@@ -170,6 +171,20 @@ static void print_fronts(const struct cluster *cluster)
                 printf("; connections: %.0f, sessions: %.0f, queued: %.0f, dropped: %.0f", figure(front, "connections"),
                        figure(front, "sessions"), figure(front, "queued"), figure(front, "dropped"));
             putchar('\n');
+        }
+}
+
+static void print_routes(const struct cluster *cluster)
+{
+    const char *name;
+    json_t *counts;
+    FOR_EACH (node, cluster->figures)
+        json_object_foreach (figure_at(node, "routes"), name, counts) {
+            char shown[1100];
+            (void)escape_text(shown, sizeof shown, span_string(name), "");
+            printf("node %" PRIu32 " runs the route %s; moved: %.0f, dropped: %.0f, dead letters: %.0f\n",
+                   figure_id(node, "node"), shown, figure(counts, "moved"), figure(counts, "dropped"),
+                   figure(counts, "dead"));
         }
 }
 
@@ -336,6 +351,7 @@ static void print_json(const struct cluster *cluster)
             json_object_set_new(object, "clock_error_ms", json_integer(node->clock_error_ms));
             json_object_set(object, "clock", figure_at(json_array_get(cluster->figures, i), "clock"));
             json_object_set(object, "fronts", figure_at(json_array_get(cluster->figures, i), "fronts"));
+            json_object_set(object, "routes", figure_at(json_array_get(cluster->figures, i), "routes"));
             json_object_set_new(object, "troubles", troubles_json(node));
             json_object_set_new(object, "waits", json_string(node->waits));
             if (figure_holds(json_array_get(cluster->figures, i), "superseded"))
@@ -525,6 +541,7 @@ static void print_cluster(const struct cluster *cluster)
     site_lacks_print(stdout, cluster->figures);
     print_builds(cluster);
     print_fronts(cluster);
+    print_routes(cluster);
     print_waits(cluster);
     print_troubles(cluster);
     print_clocks(cluster);

@@ -216,6 +216,7 @@ void dns_entries_of_name(const struct dns_keys *keys, const struct dns_name *nam
         more = page.more;
         out->cut |= more && visited >= DNS_KEYS_VISITED_MAX;
     }
+    out->visited += visited;
     buffer_free(&next);
     buffer_free(&reply);
 }

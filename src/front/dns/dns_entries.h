@@ -25,6 +25,7 @@ struct dns_entries {
     struct dns_entry *list;
     uint32_t count, capacity;
     struct buffer texts; /* its heap holds the list too */
+    uint32_t visited;    /* keys, in all searches */
     bool exists;         /* the name has a key, or there is one at any depth below it */
     bool cut;            /* a limit has ended the search */
     bool failed;         /* memory was lacking, or the copy could not be read */

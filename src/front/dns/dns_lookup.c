@@ -106,6 +106,7 @@ static void search_keys(const struct dns_lookup *lookup, const struct caller *ca
     struct dns_search search = {.zones = &front->zones,
                                 .keys = {&front->access, front->copy.number, caller->user->selectors},
                                 .serial = (uint32_t)front->copy.changed_revision,
+                                .turn = (uint16_t)hash_mix(++front->made, 0),
                                 .recursion_desired = lookup->query.recursion_desired,
                                 .entries.texts.heap = heap};
     const char *why = dns_search_run(&search, &lookup->query.question);
@@ -118,7 +119,7 @@ static void search_keys(const struct dns_lookup *lookup, const struct caller *ca
     struct dns_response *response = why == NULL ? dns_response_make(heap, &search.draft, &why) : NULL;
     dns_draft_free(&search.draft);
     if (response != NULL)
-        response->rotations = (uint16_t)hash_mix(++front->made, 0);
+        response->rotations = search.turn;
     respond(lookup, (struct outcome){response, 0, LDNS_RCODE_SERVFAIL, why});
     if (response != NULL && !search.fleeting)
         dns_cache_keep(&front->cache, &lookup->query.question, (struct dns_cached){response, stamp, now_ns, INT64_MAX});
@@ -174,6 +175,8 @@ void dns_take_query(struct dns_lookup *lookup, struct span message)
     int64_t now_ns = access_clock_ns(&lookup->front->access);
     unsigned type = query->question.type;
     lookup->front->requests++;
+    if (lookup->front->query_ns != 0 && query->datagram_size > DNS_DATAGRAM_SIZE_MAX) /* senders may be forged */
+        lookup->query.datagram_size = DNS_DATAGRAM_SIZE_MAX;
     if (query->fault != LDNS_RCODE_NOERROR)
         fail(lookup, query->fault, NULL);
     else if (is_over_rate(lookup, now_ns))

@@ -41,7 +41,10 @@ static uint8_t read_edns(const ldns_rr *record, struct dns_query *out)
     out->edns = true;
     out->dnssec_ok = (ldns_rr_ttl(record) & OPT_DNSSEC_OK) != 0;
     if (size > PLAIN_DATAGRAM_SIZE)
-        out->datagram_size = (uint16_t)(size < DNS_DATAGRAM_SIZE_MAX ? size : DNS_DATAGRAM_SIZE_MAX);
+        out->datagram_size = (uint16_t)(size < DNS_OFFERED_SIZE_MAX ? size : DNS_OFFERED_SIZE_MAX);
+    /* Resolvers offer neither of these sizes. They are HAProxy's usual and its greatest. */
+    out->ignores_truncated = (size == PLAIN_DATAGRAM_SIZE || size == DNS_OFFERED_SIZE_MAX) &&
+                             (out->question.type == LDNS_RR_TYPE_A || out->question.type == LDNS_RR_TYPE_AAAA);
     return (ldns_rr_ttl(record) >> 16 & 0xff) != 0 ? DNS_RCODE_BADVERS : LDNS_RCODE_NOERROR;
 }
 
@@ -243,22 +246,23 @@ static size_t behind_question(const uint8_t *bytes)
     return behind_name(bytes, LDNS_HEADER_SIZE) + QUESTION_TAIL_SIZE;
 }
 
-/* The addresses of an answer have one owner. Behind an alias the first spells it out, and the rest point to it. */
+/* The records of a set have one owner. Behind an alias the first spells it out, and the rest point to it. No pointer
+ * leads into or out of the data of these types, so it can change its place. */
 static void note_answer(struct dns_response *response, size_t at, size_t end)
 {
     const uint8_t *bytes = response->bytes;
-    size_t head = behind_name(bytes, at), data = head + RECORD_HEAD_SIZE;
+    size_t head = behind_name(bytes, at);
     uint16_t type = ldns_read_uint16(bytes + head);
-    if (type != LDNS_RR_TYPE_A && type != LDNS_RR_TYPE_AAAA) {
-        response->addresses.count = 0;
-    } else if (response->addresses.count > 0 && head - at == POINTER_SIZE &&
-               memcmp(bytes + response->addresses.at - RECORD_HEAD_SIZE, bytes + head, RECORD_HEAD_SIZE) == 0) {
-        response->addresses.count++;
+    if (type != LDNS_RR_TYPE_A && type != LDNS_RR_TYPE_AAAA && type != LDNS_RR_TYPE_SRV) {
+        response->set.count = 0;
+    } else if (response->set.count > 0 && head - at == POINTER_SIZE &&
+               memcmp(bytes + response->set.at, bytes + head, RECORD_HEAD_SIZE - 2) == 0) {
+        response->set.count++;
     } else {
-        response->addresses.at = (uint32_t)data;
-        response->addresses.size = (uint32_t)(end - data);
-        response->addresses.count = 1;
+        response->set.at = (uint32_t)head;
+        response->set.count = 1;
     }
+    response->set.end = (uint32_t)end;
 }
 
 static void survey(struct dns_response *response)
@@ -359,12 +363,32 @@ bool dns_truncation_write(const struct dns_query *query, struct buffer *out)
     return write_bare(query, LDNS_TC_MASK, LDNS_RCODE_NOERROR, NULL, out);
 }
 
+/* Between two records of the set stands the pointer to their owner. */
 static void rotate(struct dns_response *response, uint8_t *message)
 {
-    size_t at = response->addresses.at, count = response->addresses.count, size = response->addresses.size;
-    size_t first = response->rotations++ % count, step = POINTER_SIZE + RECORD_HEAD_SIZE + size;
-    for (size_t i = 0; i < count; i++)
-        memcpy(message + at + i * step, response->bytes + at + (first + i) % count * step, size);
+    const uint8_t *bytes = response->bytes;
+    size_t at = response->set.at, first = at, end = response->set.end;
+    for (uint32_t skipped = response->rotations++ % response->set.count; skipped > 0; skipped--)
+        first += RECORD_HEAD_SIZE + POINTER_SIZE + (size_t)ldns_read_uint16(bytes + first + RECORD_HEAD_SIZE - 2);
+    if (first == at)
+        return;
+    memcpy(message + at, bytes + first, end - first);
+    memcpy(message + at + end - first, bytes + first - POINTER_SIZE, POINTER_SIZE);
+    memcpy(message + at + end - first + POINTER_SIZE, bytes + at, first - at - POINTER_SIZE);
+}
+
+/* Keeps the records of the answer that fit, and returns the new size. */
+static size_t truncate_answer(uint8_t *message, size_t room, const struct dns_query *query)
+{
+    size_t size = behind_question(message);
+    uint16_t count = 0;
+    for (; count < LDNS_ANCOUNT(message) && behind_record(message, size) <= room; count++)
+        size = behind_record(message, size);
+    ldns_write_uint16(message + LDNS_ANCOUNT_OFF, count);
+    ldns_write_uint16(message + LDNS_NSCOUNT_OFF, 0);
+    if (!query->ignores_truncated || count == 0)
+        LDNS_TC_SET(message);
+    return size;
 }
 
 static void lower_ttls(uint8_t *message, size_t size, uint32_t age_s)
@@ -381,16 +405,17 @@ bool dns_response_write(struct dns_response *response, uint32_t age_s, const str
 {
     size_t room = datagram ? query->datagram_size : UINT16_MAX, begin = out->size;
     room -= query->edns ? OPT_SIZE + reason_size(response->reason) : 0;
-    if (response->needed_size > room)
-        return write_bare(query, LDNS_TC_MASK | LDNS_AA_WIRE(response->bytes), LDNS_RCODE_NOERROR, NULL, out);
     size_t size = response->size <= room ? response->size : response->needed_size;
     if (!buffer_append(out, response->bytes, size))
         return false;
     uint8_t *message = out->data + begin;
-    if (size < response->size)
-        ldns_write_uint16(message + LDNS_ARCOUNT_OFF, 0);
-    if (response->addresses.count > 1)
+    if (response->set.count > 1)
         rotate(response, message);
+    if (response->size > room)
+        ldns_write_uint16(message + LDNS_ARCOUNT_OFF, 0);
+    if (size > room)
+        size = truncate_answer(message, room, query);
+    out->size = begin + size;
     if (age_s > 0)
         lower_ttls(message, size, age_s);
     return finish(query, LDNS_RCODE_NOERROR, response->reason, begin, out);

@@ -13,8 +13,9 @@
 
 enum {
     DNS_QUERY_SIZE_MAX = 4096,
-    DNS_QUERY_RECORDS_MAX = 4, /* beside the question */
-    DNS_DATAGRAM_SIZE_MAX = 1232,
+    DNS_QUERY_RECORDS_MAX = 4,    /* beside the question */
+    DNS_DATAGRAM_SIZE_MAX = 1232, /* that this node asks for, which no usual path fragments */
+    DNS_OFFERED_SIZE_MAX = 8192,  /* of a datagram to a client that asks for more */
     DNS_RESPONSE_SIZE_MAX = 65000,
     DNS_SIZE_SIZE = 2, /* of the size that stands in front of a message over TCP */
     DNS_RCODE_BADVERS = 16,
@@ -31,6 +32,7 @@ struct dns_query {
     uint8_t opcode;
     uint8_t fault; /* the code with which it must be refused, or 0 */
     bool recursion_desired, checking_disabled, edns, dnssec_ok;
+    bool ignores_truncated;              /* it throws addresses away that come with TC, and does not turn to TCP */
     uint16_t datagram_size;              /* of the largest datagram that the client is sent */
     struct dns_question question;        /* its name is empty if it could not be read */
     uint8_t spelling[DNS_NAME_SIZE_MAX]; /* of that name, as it was asked */
@@ -70,8 +72,8 @@ struct dns_response {
     uint32_t needed_size; /* without the additional records, unless they are the glue of a referral */
     uint32_t rotations;   /* so far */
     struct {
-        uint32_t at, count, size; /* of the first one, of all, and of each */
-    } addresses;                  /* the data of the answer's last records, which take turns in being first */
+        uint32_t at, end, count; /* `at` is behind the owner of the first */
+    } set; /* the answer's last records, if they are addresses or services, which take turns in being first */
     uint8_t bytes[];
 };
 

@@ -241,7 +241,8 @@ class Records(Served):
         self.assertEqual(self.dig("motd", "+edns=1", "+noednsnegotiation").status, "BADVERS")
 
     def test_truncation_at_the_exact_size(self):
-        for option, limit, size in [("+noedns", 512, 464), ("+bufsize=100", 512, 453), ("+bufsize=4096", 1232, 1170)]:
+        for option, limit, size in [("+noedns", 512, 464), ("+bufsize=100", 512, 453), ("+bufsize=1232", 1232, 1170),
+                                    ("+bufsize=9000", 8192, 8103)]:
             self.put("edge/.txt", {"text": "x" * size})
             self.assertRegex(self.dig("edge", "TXT", "+ignore", option).text, f"(?s)ANSWER: 1.*rcvd: {limit}\n")
             self.put("edge/.txt", {"text": "x" * (size + 1)})

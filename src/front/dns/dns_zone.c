@@ -144,24 +144,6 @@ static bool add_answer(struct dns_search *search, const struct dns_name *name, u
     return false;
 }
 
-/* A name whose entries all name another host is an alias of the first. If they also have a port or a text, it is one
- * only to those who want an address, and they must not remember that. */
-static bool find_alias(const struct dns_entries *entries, const struct dns_name *name, unsigned type,
-                       struct dns_entry *out)
-{
-    bool pure = true;
-    for (uint32_t i = 0; i < entries->count; i++) {
-        if (!names_host(&entries->list[i]))
-            return false;
-        pure &= entries->list[i].port == 0 && !entries->list[i].has_text;
-    }
-    if (entries->count == 0 || is_reverse(name) || (!pure && type != LDNS_RR_TYPE_A && type != LDNS_RR_TYPE_AAAA))
-        return false;
-    *out = entries->list[0];
-    out->ttl = pure ? out->ttl : 0;
-    return true;
-}
-
 /* ---- delegations ---- */
 
 /* Looks from the zone downwards. True: search->entries are the servers of `cut`. The parent answers for DS itself. */
@@ -199,6 +181,85 @@ static void delegate(struct dns_search *search, const struct dns_name *zone, con
     }
 }
 
+/* ---- entries that name another host ---- */
+
+/* A name whose entries do nothing but name other hosts is an alias of each in turn. */
+static bool is_alias(const struct dns_entries *entries, const struct dns_name *name)
+{
+    for (uint32_t i = 0; i < entries->count; i++)
+        if (!names_host(&entries->list[i]) || entries->list[i].port != 0 || entries->list[i].has_text)
+            return false;
+    return entries->count > 0 && !is_reverse(name);
+}
+
+static struct dns_entry take_turn(struct dns_search *search)
+{
+    search->fleeting |= search->entries.count > 1;
+    return search->entries.list[search->turn % search->entries.count];
+}
+
+/* Adds the addresses of the entry's host to `out`. False: they are outside this node's authority. */
+static bool add_addresses_of_host(struct dns_search *search, struct dns_entry entry, struct dns_entries *out)
+{
+    for (int aliases = 0; aliases <= DNS_ALIASES_MAX; aliases++) {
+        const struct dns_name *zone = dns_zone_of(search->zones, &entry.target);
+        struct dns_name cut;
+        if (zone == NULL || find_cut(search, zone, &(struct dns_question){entry.target, LDNS_RR_TYPE_A}, &cut))
+            return false;
+        dns_find_entries(search, zone, &entry.target);
+        out->failed |= search->entries.failed;
+        if (!is_alias(&search->entries, &entry.target))
+            break;
+        struct dns_entry next = take_turn(search);
+        entry.target = next.target;
+        entry.ttl = next.ttl < entry.ttl ? next.ttl : entry.ttl;
+    }
+    for (uint32_t i = 0; i < search->entries.count; i++) {
+        const struct dns_entry *found = &search->entries.list[i];
+        if (found->address.size > 0)
+            dns_entries_add(out, &(struct dns_entry){.address = found->address,
+                                                     .ttl = found->ttl < entry.ttl ? found->ttl : entry.ttl});
+    }
+    return true;
+}
+
+/* A name with other records can be no alias (RFC 2181, 10.1), so its entries give way to the addresses of the hosts
+ * that they name. False: all those are outside this node's authority, and the entries stay. */
+static bool replace_hosts_by_addresses(struct dns_search *search)
+{
+    struct dns_entries own = search->entries,
+                       found = {
+                           .texts.heap = own.texts.heap, .exists = own.exists, .cut = own.cut, .failed = own.failed};
+    uint32_t outside = 0;
+    search->entries = (struct dns_entries){.texts.heap = own.texts.heap};
+    for (const struct dns_entry *entry = own.list; entry != own.list + own.count; entry++) {
+        if (!names_host(entry))
+            dns_entries_add(&found, entry);
+        else if (search->entries.visited >= DNS_KEYS_VISITED_MAX)
+            found.cut = true;
+        else
+            outside += !add_addresses_of_host(search, *entry, &found);
+    }
+    dns_entries_free(&search->entries);
+    search->entries = outside < own.count ? found : own;
+    dns_entries_free(outside < own.count ? &own : &found);
+    return outside < own.count;
+}
+
+/* Only an alias can lead to an address outside. So a name that has no other address is one to those who want an
+ * address, and they must not remember that. Nobody wants that of a name such as _pg._tcp. */
+static bool find_alias(struct dns_search *search, const struct dns_question *question, struct dns_entry *out)
+{
+    bool is_pure = is_alias(&search->entries, &question->name);
+    bool wants_address = question->type == LDNS_RR_TYPE_A || question->type == LDNS_RR_TYPE_AAAA;
+    if (!is_pure && (!wants_address || is_reverse(&question->name) || search->entries.count == 0 ||
+                     replace_hosts_by_addresses(search) || question->name.bytes[1] == '_'))
+        return false;
+    *out = take_turn(search);
+    out->ttl = is_pure ? out->ttl : 0;
+    return true;
+}
+
 /* ---- the search ---- */
 
 /* True: the name is an alias, and `question` now has its target. */
@@ -217,11 +278,12 @@ static bool answer_name(struct dns_search *search, const struct dns_name *zone, 
         return false;
     }
     dns_find_entries(search, zone, &question->name);
+    struct dns_entry alias;
+    bool has_alias = !apex && find_alias(search, question, &alias);
     search->draft.failed |= search->entries.failed;
     if (search->entries.cut)
         search->draft.reason = "the name is over the limit of 512 entries or 4096 keys, and the rest is left out";
-    struct dns_entry alias;
-    if (!apex && find_alias(&search->entries, &question->name, type, &alias)) {
+    if (has_alias) {
         dns_draft_add(&search->draft, LDNS_SECTION_ANSWER, &question->name, LDNS_RR_TYPE_CNAME, alias.ttl,
                       wire_of(&alias.target));
         question->name = alias.target;

@@ -32,6 +32,7 @@ struct dns_search {
     const struct dns_zones *zones;
     struct dns_keys keys;
     uint32_t serial;
+    uint32_t turn; /* any number; it chooses among the targets of an alias */
     bool recursion_desired;
 
     struct dns_entries entries;

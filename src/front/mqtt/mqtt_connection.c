@@ -118,7 +118,8 @@ void *mqtt_accept(void *state, const char *peer, const char *local, void *host_d
                                            .backlog.pieces.heap = heap,
                                            .deferred.pieces.heap = heap,
                                            .certified.heap = heap,
-                                           .will.heap = heap};
+                                           .will.heap = heap,
+                                           .name.heap = heap};
     outside_client_init(&connection->client, peer, local, access_clock_ns(front->access), kill_client);
     front->free_place = front->places[place].next_free;
     front->places[place].connection = connection;
@@ -179,7 +180,8 @@ static uint8_t old_return_code(uint8_t reason)
 {
     static const uint8_t reasons[] = {MQTT_BAD_VERSION, MQTT_BAD_CLIENT_ID, MQTT_UNAVAILABLE, MQTT_BAD_LOGIN,
                                       MQTT_NOT_AUTHORIZED};
-    const uint8_t *at = memchr(reasons, reason == MQTT_OVER_QUOTA ? MQTT_UNAVAILABLE : reason, sizeof reasons);
+    const uint8_t *at = memchr(
+        reasons, reason == MQTT_OVER_QUOTA || reason == MQTT_SHUTTING_DOWN ? MQTT_UNAVAILABLE : reason, sizeof reasons);
     return at != NULL ? (uint8_t)(at - reasons + 1) : 0;
 }
 
@@ -203,12 +205,44 @@ static bool tell_why(struct mqtt_connection *connection, uint8_t reason, const c
     return told;
 }
 
-void mqtt_dismiss(struct mqtt_connection *connection, uint8_t reason, const char *why)
+void mqtt_dismiss_quietly(struct mqtt_connection *connection, uint8_t reason, const char *why)
 {
     if (connection->phase == MQTT_ENDING)
         return;
     connection->front->errors++;
     begin_ending(connection, tell_why(connection, reason, why));
+}
+
+void mqtt_dismiss(struct mqtt_connection *connection, uint8_t reason, const char *why)
+{
+    if (connection->phase != MQTT_ENDING)
+        mqtt_log_closed(connection, why);
+    mqtt_dismiss_quietly(connection, reason, why);
+}
+
+/* A client without an identifier comes back as another, so its will does not wait. */
+void mqtt_stop(void *state)
+{
+    enum { USUAL_KEEP_ALIVE_S = 60 };
+    struct mqtt_front *front = state;
+    front->life = MQTT_PARTS;
+    for (uint32_t i = 0; i < front->place_count; i++) {
+        struct mqtt_connection *connection = front->places[i].connection;
+        if (connection == NULL || connection->will.size == 0 || connection->is_nameless)
+            continue;
+        uint32_t keep_alive_s = connection->keep_alive_s != 0 ? connection->keep_alive_s : USUAL_KEEP_ALIVE_S;
+        detach(connection, (struct broker_disconnect){.grace_s = (3 * keep_alive_s + 1) / 2});
+    }
+}
+
+static void finish_stop(struct mqtt_front *front)
+{
+    front->life = MQTT_STOPPED;
+    for (uint32_t i = 0; i < front->place_count; i++) {
+        struct mqtt_connection *connection = front->places[i].connection;
+        if (connection != NULL && connection->phase != MQTT_ENDING)
+            begin_ending(connection, tell_why(connection, MQTT_SHUTTING_DOWN, "this node is stopping; connect again"));
+    }
 }
 
 void mqtt_fail(struct mqtt_connection *connection, uint8_t reason, const char *why)
@@ -259,6 +293,9 @@ void mqtt_disconnected(void *state)
     mqtt_set_walking(connection, false);
     buffer_free(&connection->certified);
     buffer_free(&connection->will);
+    buffer_free(&connection->name);
+    mqtt_websocket_free(connection);
+    mqtt_system_forget(connection);
     free_aliases(heap, &connection->its_aliases);
     free_aliases(heap, &connection->our_aliases);
     front->places[place_of(connection->number)] = (struct mqtt_place){.next_free = front->free_place};
@@ -354,10 +391,10 @@ static void take_buffered(struct mqtt_connection *connection)
     mqtt_claim_or_wait(connection);
 }
 
-void mqtt_receive(void *state, struct span bytes)
+void mqtt_receive_packets(struct mqtt_connection *connection, struct span bytes)
 {
-    struct mqtt_connection *connection = state;
     struct mqtt_front *front = connection->front;
+    front->received_bytes += bytes.size;
     if (connection->phase == MQTT_ENDING)
         return;
     if (connection->phase == MQTT_SERVED)
@@ -376,6 +413,16 @@ void mqtt_receive(void *state, struct span bytes)
         mqtt_claim_or_wait(connection);
     if (connection->paused.next == NULL && mqtt_is_attached(connection) && !broker_link_has_room(front->link))
         list_append(&front->full, &connection->paused);
+}
+
+/* No packet of MQTT with which a client may begin has the first letter of GET. */
+void mqtt_receive(void *state, struct span bytes)
+{
+    struct mqtt_connection *connection = state;
+    if (!connection->has_spoken && bytes.size > 0 && bytes.data[0] == 'G' && !mqtt_websocket_open(connection))
+        mqtt_lacks_memory(connection);
+    connection->has_spoken |= bytes.size > 0;
+    (connection->websocket != NULL ? mqtt_websocket_receive : mqtt_receive_packets)(connection, bytes);
 }
 
 /* ---- turns ---- */
@@ -413,11 +460,15 @@ static void time_out(struct mqtt_connection *connection)
     connection->deadline_ns = INT64_MAX;
     if (connection->phase == MQTT_ENDING) {
         mqtt_drop_output(connection);
+        if (connection->websocket != NULL)
+            mqtt_websocket_give_up(connection);
         connection->closing = true;
         mqtt_mark_ready(connection);
     } else if (connection->phase == MQTT_GREETING) {
         mqtt_fail(connection, MQTT_UNAVAILABLE,
-                  "this node cannot check the login, since it has no quorum; try another");
+                  connection->first_unknown == 0
+                      ? "the client has sent no CONNECT for 10 seconds"
+                      : "this node cannot check the login, since it has no quorum; try another");
     } else if (connection->paused.next != NULL && !connection->could_send) {
         mqtt_set_patience(connection, connection->patience_ns);
     } else {
@@ -465,6 +516,8 @@ static void sweep(struct mqtt_front *front, int64_t now_ns)
 void mqtt_connections_turn(struct mqtt_front *front, int64_t now_ns)
 {
     struct link due, *link;
+    if (front->life == MQTT_PARTS && broker_link_is_done(front->link))
+        finish_stop(front);
     if (!list_is_empty(&front->held) && front->retry_ns <= now_ns) {
         for (list_move(&due, &front->held); (link = list_take(&due)) != NULL;)
             resume(LINK_OWNER(link, struct mqtt_connection, paused));
@@ -496,7 +549,8 @@ int64_t mqtt_connections_next_ns(const struct mqtt_front *front)
 {
     bool wants_room = !list_is_empty(&front->full) || !list_is_empty(&front->large);
     if (!list_is_empty(&front->restarted) || !list_is_empty(&front->backlogged) ||
-        (wants_room && broker_link_has_room(front->link)) || mqtt_next_to_claim(front) != NULL)
+        (wants_room && broker_link_has_room(front->link)) || mqtt_next_to_claim(front) != NULL ||
+        (front->life == MQTT_PARTS && broker_link_is_done(front->link)))
         return front->access->now_ns;
     return !list_is_empty(&front->held) && front->retry_ns < front->sweep_ns ? front->retry_ns : front->sweep_ns;
 }

@@ -3,8 +3,9 @@
 
 #include "access/service_group.h"
 #include "access/option_number.h"
+#include "base/compare.h"
 
-enum { OPTION_PROTOCOL, OPTION_QUEUE, OPTION_KEEP_ALIVE };
+enum { OPTION_PROTOCOL, OPTION_QUEUE, OPTION_KEEP_ALIVE, OPTION_EXPIRY, OPTION_ORIGINS };
 enum { KEPT_BYTES = 1 << 16, QUEUE_MAX_MAX = 1000000000 };
 
 /* ---- connections ---- */
@@ -34,10 +35,23 @@ static void *next_resumed(void *front)
     return link != NULL ? LINK_OWNER(link, struct mqtt_connection, paused) : NULL;
 }
 
+static struct span output(void *state)
+{
+    struct mqtt_connection *connection = state;
+    return (connection->websocket != NULL ? mqtt_websocket_output : mqtt_output)(connection);
+}
+
+static void output_sent(void *state, size_t size)
+{
+    struct mqtt_connection *connection = state;
+    (connection->websocket != NULL ? mqtt_websocket_output_sent : mqtt_output_sent)(connection, size);
+}
+
 static bool closing(const void *state)
 {
     const struct mqtt_connection *connection = state;
-    return connection->closing && connection->backlog.bytes == 0;
+    return connection->websocket != NULL ? mqtt_websocket_closing(connection)
+                                         : connection->closing && connection->backlog.bytes == 0;
 }
 
 /* ---- turns ---- */
@@ -49,6 +63,8 @@ static bool turn(void *state, int64_t now_ns, int64_t wall_ns)
     front->access->handed_in = false;
     front->turn_bytes = 0;
     mqtt_connections_turn(front, now_ns);
+    mqtt_system_turn(front, now_ns);
+    mqtt_log_turn(front, now_ns);
     bool handed_in = front->access->handed_in; /* a login has asked for the users */
     handed_in |= broker_link_turn(front->link, now_ns);
     if (front->inbound.capacity + front->outbound.capacity > KEPT_BYTES) {
@@ -61,8 +77,13 @@ static bool turn(void *state, int64_t now_ns, int64_t wall_ns)
 static int64_t next_ns(const void *state)
 {
     const struct mqtt_front *front = state;
-    int64_t own_ns = mqtt_connections_next_ns(front), link_ns = broker_link_next_ns(front->link);
-    return own_ns < link_ns ? own_ns : link_ns;
+    return earlier(earlier(mqtt_connections_next_ns(front), broker_link_next_ns(front->link)),
+                   earlier(mqtt_system_next_ns(front), mqtt_log_next_ns(front)));
+}
+
+static bool is_stopping(const void *front)
+{
+    return ((const struct mqtt_front *)front)->life == MQTT_PARTS;
 }
 
 /* ---- the front ---- */
@@ -75,6 +96,8 @@ static const char *check(const char *const *values)
         return "--mqtt-queue-max takes a number of messages from 1 to 1000000000";
     if (option_number(values[OPTION_KEEP_ALIVE], UINT16_MAX) < 0)
         return "--mqtt-keep-alive-max takes a number of seconds up to 65535, or 0 to let clients choose";
+    if (option_number(values[OPTION_EXPIRY], BROKER_NEVER - 1) < 0)
+        return "--mqtt-session-expiry-max takes a number of seconds, or 0 to let clients choose";
     return NULL;
 }
 
@@ -84,16 +107,21 @@ static void *create(const struct front_setup *setup)
     struct mqtt_front *front = heap_alloc(heap, sizeof *front);
     if (front == NULL)
         return NULL;
+    int64_t expiry_s = option_number(setup->values[OPTION_EXPIRY], BROKER_NEVER - 1);
     *front =
         (struct mqtt_front){.secret = {setup->secret[0], setup->secret[1]},
                             .queue_max = (uint32_t)option_number(setup->values[OPTION_QUEUE], QUEUE_MAX_MAX),
                             .keep_alive_s_max = (uint16_t)option_number(setup->values[OPTION_KEEP_ALIVE], UINT16_MAX),
+                            .expiry_s_max = expiry_s > 0 ? (uint32_t)expiry_s : BROKER_NEVER,
+                            .origins = setup->values[OPTION_ORIGINS],
+                            .surroundings = setup->surroundings,
+                            .started_ns = setup->access.now_ns,
                             .sweep_ns = INT64_MAX,
                             .inbound.heap = heap,
                             .outbound.heap = heap,
                             .parcels.heap = heap};
     struct link *lists[] = {&front->ready, &front->backlogged, &front->full,    &front->held,
-                            &front->large, &front->unread, &front->watched, &front->resumed, &front->restarted};
+                            &front->large, &front->unread, &front->watched, &front->resumed, &front->restarted, &front->system_listeners};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
         list_init(lists[i]);
     const struct broker_listener listener = {.context = front, .event = mqtt_on_event, .lost = mqtt_on_lost};
@@ -141,25 +169,35 @@ const struct front_kind mqtt_front_kind = {
     .name = "mqtt",
     .group = BROKER_GROUP,
     .service = BROKER_SERVICE,
-    .port = {"mqtt-port", "PORT", NULL, "the port for MQTT 3.1.1 and 5"},
+    .port = {"mqtt-port", "PORT", NULL, "the port for MQTT, also over WebSocket"},
     .host = {"mqtt-host", "HOST", NULL,
              "the address on which the ports for MQTT listen (default: the host of --listen)"},
     .tls = {.port = {"mqtt-tls-port", "PORT", NULL,
                      "the port for MQTT with TLS; a client's certificate names its user"},
-            .protocols = "\004mqtt",
+            .protocols = "\004mqtt\010http/1.1",
             .secured = secured},
-    .options = {[OPTION_PROTOCOL] = {"mqtt-protocol", "NAME", NULL,
-                                     "the protocol of the group `mqtt`, if this node creates it: raft, paxos or pbft "
-                                     "(default: that of the cluster)"},
-                [OPTION_QUEUE] = {"mqtt-queue-max", "N", "100000",
-                                  "how many messages may wait for one session; newer ones are dropped and counted"},
-                [OPTION_KEEP_ALIVE] = {"mqtt-keep-alive-max", "SECONDS", "0",
-                                       "the keep-alive that MQTT 5 clients get if they ask for a longer one, or for "
-                                       "none; with 0, they choose"}},
+    .options =
+        {[OPTION_PROTOCOL] = {"mqtt-protocol", "NAME", NULL,
+                              "the protocol of the group `mqtt`, if this node creates it: raft, paxos or pbft "
+                              "(default: that of the cluster)"},
+         [OPTION_QUEUE] = {"mqtt-queue-max", "N", "100000",
+                           "how many messages may wait for one session; newer ones are dropped and counted"},
+         [OPTION_KEEP_ALIVE] = {"mqtt-keep-alive-max", "SECONDS", "0",
+                                "the keep-alive that MQTT 5 clients get if they ask for a longer one, or for "
+                                "none; with 0, they choose"},
+         [OPTION_EXPIRY] = {"mqtt-session-expiry-max", "SECONDS", "0",
+                            "how long a session outlasts its connection at most; with 0, clients choose"},
+         [OPTION_ORIGINS] =
+             {"mqtt-origins", "ORIGIN,...", NULL,
+              "the web sites whose pages may connect without a password, such as https://example.org, or * for all"}},
+    .proxies = {"mqtt-proxies", "ADDRESS[/BITS],...", NULL,
+                "the load balancers that begin their connections with a header of the PROXY protocol"},
     .connections_max = MQTT_CONNECTIONS_MAX,
     .check = check,
     .create = create,
     .destroy = destroy,
+    .stop = mqtt_stop,
+    .is_stopping = is_stopping,
     .turn = turn,
     .next_ns = next_ns,
     .figures = figures,
@@ -170,8 +208,8 @@ const struct front_kind mqtt_front_kind = {
     .wants_read = wants_read,
     .next_resumed = next_resumed,
     .next_ready = mqtt_next_ready,
-    .output = mqtt_output,
-    .output_sent = mqtt_output_sent,
+    .output = output,
+    .output_sent = output_sent,
     .closing = closing,
     .disconnected = mqtt_disconnected,
     .next_watched = mqtt_next_watched,

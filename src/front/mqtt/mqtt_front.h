@@ -1,4 +1,4 @@
-/* The front for MQTT 3.1.1 and 5, over the broker (service/broker/broker.h).
+/* The front for MQTT 3.1, 3.1.1 and 5, over the broker (service/broker/broker.h).
  *
  *     mqtt_front.c       the front as its host sees it: options, turns and figures
  *     mqtt_connection.c  a connection's bytes, its deadline and its end
@@ -7,6 +7,9 @@
  *     mqtt_input.c       a client's other packets become steps
  *     mqtt_output.c      the broker's events become packets
  *     mqtt_sending.c     packets leave as their client has room
+ *     mqtt_websocket.c   the same bytes inside a WebSocket
+ *     mqtt_system.c      the topics under $SYS
+ *     mqtt_log.c         what the node's log is told of closed connections
  *     mqtt_backlog.h     a message for many clients is kept once
  *     mqtt_client.c      its client in the simulator
  *
@@ -76,7 +79,10 @@ struct mqtt_connection {
     bool is_forwarded;      /* this node had no copy of the broker when its CONNECT came */
     bool is_nameless;       /* the front has made up its client identifier */
     bool session_lasts;     /* beyond the connection, as its CONNECT says */
-    bool keep_alive_set;    /* by the server */
+    bool is_bridge;
+    bool is_from_stranger;           /* a web page of an origin that is not trusted has opened it */
+    bool has_spoken;                 /* its first byte has come */
+    bool keep_alive_set, expiry_set; /* by the server */
     uint16_t keep_alive_s;
     uint16_t aliases_max;      /* that the client takes */
     uint32_t packet_bytes_max; /* the same */
@@ -97,9 +103,12 @@ struct mqtt_connection {
     struct mqtt_backlog backlog;  /* follows the output */
     struct mqtt_backlog deferred; /* messages with QoS 0 that wait for the end of its walks */
     struct mqtt_aliases its_aliases, our_aliases;
-    struct outside_place place; /* has its user */
-    struct buffer certified;    /* the name in its certificate */
-    struct buffer will;         /* its topic */
+    struct outside_place place;       /* has its user */
+    struct buffer certified;          /* the name in its certificate */
+    struct buffer will;               /* its topic */
+    struct buffer name;               /* the client identifier that it has given */
+    struct mqtt_websocket *websocket; /* NULL: it is none */
+    struct mqtt_system *system;       /* NULL: it has no filter under $SYS */
     struct outside_client client;
     struct link ready, paused, restarted, watched;
 };
@@ -115,6 +124,10 @@ struct mqtt_front {
     uint64_t secret[2];
     uint32_t queue_max;
     uint16_t keep_alive_s_max; /* 0: clients choose */
+    uint32_t expiry_s_max;
+    const char *origins; /* may be NULL */
+    struct front_surroundings surroundings;
+    enum { MQTT_RUNS, MQTT_PARTS, MQTT_STOPPED } life; /* in the second, the broker is told of a planned stop */
 
     struct mqtt_place *places; /* the lowest bits of a connection's number name one */
     uint32_t place_count, place_capacity, free_place;
@@ -139,6 +152,14 @@ struct mqtt_front {
     struct buffer inbound, outbound; /* for the properties or filters of one step, and of one packet */
     uint64_t requests, errors;       /* packets from clients; those that were refused, and connections that were cut */
     uint64_t skipped;                /* messages with QoS 0 that a subscriber has not been sent */
+    uint64_t received_bytes, sent_bytes, received_messages, sent_messages;
+    int64_t started_ns;
+    struct link system_listeners; /* in the order of their next times */
+    struct {
+        int64_t until_ns; /* the end of the present period */
+        uint32_t lines;
+        uint64_t unnamed; /* closed connections that have got no line */
+    } log;
     struct mqtt_parcels parcels;
 };
 
@@ -146,11 +167,17 @@ struct mqtt_front {
 
 void *mqtt_accept(void *state, const char *peer, const char *local, void *host_data);
 void mqtt_receive(void *state, struct span bytes);
+/* The same for bytes of MQTT itself. */
+void mqtt_receive_packets(struct mqtt_connection *connection, struct span bytes);
 void mqtt_input_over(void *state);
 void mqtt_disconnected(void *state);
 /* Goes on with those that are paused, and ends those whose time is over or whose user is gone. */
 void mqtt_connections_turn(struct mqtt_front *front, int64_t now_ns);
 int64_t mqtt_connections_next_ns(const struct mqtt_front *front);
+
+/* Tells the broker that all connections end on purpose. They are closed once it knows, since a client that came back
+ * sooner would take its session over, and that publishes the will. */
+void mqtt_stop(void *state);
 
 /* NULL: it has been disconnected. */
 struct mqtt_connection *mqtt_find(const struct mqtt_front *front, uint64_t number);
@@ -169,6 +196,8 @@ void mqtt_leave(struct mqtt_connection *connection, struct broker_disconnect how
 void mqtt_fail(struct mqtt_connection *connection, uint8_t reason, const char *why);
 /* The same where the broker has ended it already. */
 void mqtt_dismiss(struct mqtt_connection *connection, uint8_t reason, const char *why);
+/* The same without a line in the log. */
+void mqtt_dismiss_quietly(struct mqtt_connection *connection, uint8_t reason, const char *why);
 void mqtt_lacks_memory(struct mqtt_connection *connection);
 
 /* The bytes that all connections together should use at most. */
@@ -201,8 +230,9 @@ static inline bool mqtt_is_attached(const struct mqtt_connection *connection)
 /* ---- mqtt_sending.c ---- */
 
 void *mqtt_next_ready(void *state);
-struct span mqtt_output(void *state);
-void mqtt_output_sent(void *state, size_t size);
+/* These two are for the bytes of MQTT itself. */
+struct span mqtt_output(struct mqtt_connection *connection);
+void mqtt_output_sent(struct mqtt_connection *connection, size_t size);
 void mqtt_mark_ready(struct mqtt_connection *connection);
 
 /* False: its client has left too much unread, and the connection is ended. */
@@ -219,6 +249,37 @@ void mqtt_hear_of_walk(struct mqtt_connection *connection, enum broker_walking n
 void mqtt_set_walking(struct mqtt_connection *connection, bool walks);
 /* In each sweep. True: its client does not read, and so keeps memory that others need. */
 bool mqtt_review_output(struct mqtt_connection *connection, bool wants_memory);
+
+/* ---- mqtt_websocket.c ---- */
+
+/* False: the heap is full. */
+bool mqtt_websocket_open(struct mqtt_connection *connection);
+void mqtt_websocket_free(struct mqtt_connection *connection);
+/* These four stand for those of the host. */
+void mqtt_websocket_receive(struct mqtt_connection *connection, struct span bytes);
+struct span mqtt_websocket_output(struct mqtt_connection *connection);
+void mqtt_websocket_output_sent(struct mqtt_connection *connection, size_t size);
+bool mqtt_websocket_closing(const struct mqtt_connection *connection);
+/* Its client has had enough time to read. */
+void mqtt_websocket_give_up(struct mqtt_connection *connection);
+
+/* ---- mqtt_system.c ---- */
+
+/* For each filter that a SUBSCRIBE with that identifier is granted, and with 0 for each of an UNSUBSCRIBE. */
+void mqtt_system_note(struct mqtt_connection *connection, struct span filter, uint16_t packet);
+/* After a SUBACK. */
+void mqtt_system_subscribed(struct mqtt_connection *connection, uint16_t packet);
+void mqtt_system_forget(struct mqtt_connection *connection);
+void mqtt_system_turn(struct mqtt_front *front, int64_t now_ns);
+int64_t mqtt_system_next_ns(const struct mqtt_front *front);
+
+/* ---- mqtt_log.c ---- */
+
+void mqtt_log_closed(const struct mqtt_connection *connection, const char *why);
+/* The link is lost, and so many connections with it. */
+void mqtt_log_lost(struct mqtt_front *front, uint32_t count, const char *why);
+void mqtt_log_turn(struct mqtt_front *front, int64_t now_ns);
+int64_t mqtt_log_next_ns(const struct mqtt_front *front);
 
 /* ---- mqtt_claim.c ---- */
 
@@ -271,6 +332,8 @@ bool mqtt_message_of(struct mqtt_front *front, const struct mqtt_packet *packet,
 /* ---- mqtt_output.c: the front's struct broker_listener ---- */
 
 void mqtt_on_event(void *state, const struct broker_event *event);
+/* A message of this node's own, with QoS 0. */
+void mqtt_send_own(struct mqtt_connection *connection, const struct broker_message *message);
 void mqtt_on_lost(void *state, const char *why);
 
 #endif

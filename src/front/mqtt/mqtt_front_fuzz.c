@@ -138,7 +138,7 @@ static void record_denial(void *context, const struct outside_denial *denial)
 
 static void start_front(struct heap *heap)
 {
-    static const char *const values[FRONT_OPTIONS_MAX] = {NULL, "3", "0"};
+    static const char *const values[FRONT_OPTIONS_MAX] = {NULL, "3", "0", "0"};
     static struct known_user *known[] = {&anybody};
     static struct users users = {.keeper = {.take_place = take_place, .record_denial = record_denial},
                                  .list = known,

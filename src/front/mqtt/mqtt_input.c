@@ -58,6 +58,7 @@ static void take_publish(struct mqtt_connection *connection, struct mqtt_packet 
                   "the client has more unacknowledged messages than the Receive Maximum of 1024");
         return;
     }
+    connection->front->received_messages++;
     if (!resolve_alias(connection, packet))
         return;
     struct broker_step step = {.kind = BROKER_PUBLISH, .packet = packet->id};
@@ -92,9 +93,12 @@ static void take_filters(struct mqtt_connection *connection, const struct mqtt_p
     for (struct broker_filter filter = {0};
          mqtt_filter_next(&list, &filter.text, subscribes ? &filter.options : NULL);) {
         (void)mqtt_filter_is_shared(filter.text, &group, &inner);
-        filter.refusal = !mqtt_is_filter(filter.text)                                 ? MQTT_BAD_FILTER
-                         : subscribes && !mqtt_judge(connection, OP_SUBSCRIBE, inner) ? MQTT_NOT_AUTHORIZED
-                                                                                      : MQTT_OK;
+        filter.refusal = subscribes && !mqtt_judge(connection, OP_SUBSCRIBE, inner) ? MQTT_NOT_AUTHORIZED : MQTT_OK;
+        /* A bridge must not get its own messages back, and is to retain what was retained here. */
+        if (subscribes && connection->is_bridge)
+            filter.options |= MQTT_RETAIN_AS_PUBLISHED | (inner.size == filter.text.size ? MQTT_NO_LOCAL : 0);
+        if (filter.refusal == MQTT_OK && mqtt_is_system_topic(filter.text))
+            mqtt_system_note(connection, filter.text, subscribes ? packet->id : 0);
         connection->front->errors += filter.refusal != MQTT_OK;
         if (!broker_filter_append(filters, &filter)) {
             mqtt_lacks_memory(connection);
@@ -113,12 +117,14 @@ static void take_disconnect(struct mqtt_connection *connection, const struct mqt
 {
     struct mqtt_property expiry;
     bool sets = mqtt_property_find(packet->properties, MQTT_SESSION_EXPIRY, &expiry);
+    uint32_t most_s = connection->front->expiry_s_max, expiry_s = !sets                    ? 0
+                                                                  : expiry.number < most_s ? expiry.number
+                                                                                           : most_s;
     if (sets && expiry.number > 0 && !connection->session_lasts)
         mqtt_fail(connection, MQTT_PROTOCOL_ERROR, "a DISCONNECT cannot prolong a session whose expiry interval is 0");
     else
-        mqtt_leave(connection, (struct broker_disconnect){.drops_will = packet->reason == MQTT_OK,
-                                                          .sets_expiry = sets,
-                                                          .expiry_s = sets ? expiry.number : 0});
+        mqtt_leave(connection, (struct broker_disconnect){
+                                   .drops_will = packet->reason == MQTT_OK, .sets_expiry = sets, .expiry_s = expiry_s});
 }
 
 static void dispatch(struct mqtt_connection *connection, struct mqtt_packet *packet)

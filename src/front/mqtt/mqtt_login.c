@@ -40,25 +40,28 @@ bool mqtt_is_system_topic(struct span topic)
            (topic.size == size || topic.data[size] == '/');
 }
 
-static struct denial denial_of(const struct known_user *user, uint16_t op, const struct span *name)
+static struct denial denial_of(const struct mqtt_connection *connection, uint16_t op, const struct span *name)
 {
+    const struct known_user *user = connection->place.user;
     if (op == OP_PUBLISH && mqtt_is_system_topic(*name))
         return (struct denial){.kind = DENIED_CHANNEL, .object = *name};
     if (!user->restricted)
         return (struct denial){.kind = DENIED_NOTHING};
+    const struct user_names names = {user->name, buffer_span(&connection->name)};
     return user_judge(
         user->selectors,
-        &(struct user_request){.spec = command_by_op(op), .argc = 1, .argument = only_argument, .context = name});
+        &(struct user_request){
+            .spec = command_by_op(op), .argc = 1, .argument = only_argument, .context = name, .names = &names});
 }
 
 bool mqtt_may(const struct mqtt_connection *connection, uint16_t op, struct span name)
 {
-    return denial_of(connection->place.user, op, &name).kind == DENIED_NOTHING;
+    return denial_of(connection, op, &name).kind == DENIED_NOTHING;
 }
 
 bool mqtt_judge(struct mqtt_connection *connection, uint16_t op, struct span name)
 {
-    struct denial denial = denial_of(connection->place.user, op, &name);
+    struct denial denial = denial_of(connection, op, &name);
     if (denial.kind != DENIED_NOTHING)
         record(connection, denial.kind, connection->place.user->name, denial.object);
     return denial.kind == DENIED_NOTHING;
@@ -125,12 +128,26 @@ static bool knows_users(struct mqtt_connection *connection)
     return connection->knows_users && access->users->confirmed;
 }
 
+/* Any page that somebody opens can connect to the nodes that the browser reaches, and with the browser's certificate.
+ * So it is not enough if it needs no password, whatever it sends. */
+static bool knows_password(const struct users *users, const struct mqtt_packet *packet)
+{
+    static const uint8_t no_hash[USER_HASH_SIZE];
+    const struct known_user *user = users_find(users, packet->user.size > 0 ? packet->user : span_string(USER_DEFAULT));
+    return user != NULL && packet->password.size > 0 && !users_admit(users, user, no_hash);
+}
+
 /* By name and password, else by its certificate, else as "default". NULL: there is none, and the connection is ended.
  */
 static struct known_user *user_of(struct mqtt_connection *connection, const struct mqtt_packet *packet)
 {
     const struct users *users = connection->front->access->users;
     struct known_user *anybody = users_demand_login(users) ? NULL : users_find(users, span_string(USER_DEFAULT));
+    if (connection->is_from_stranger && !knows_password(users, packet)) {
+        mqtt_fail(connection, MQTT_NOT_AUTHORIZED,
+                  "a web page needs a password, unless --mqtt-origins lists its origin");
+        return NULL;
+    }
     if (packet->user.size > 0 || packet->password.size > 0) {
         struct span name = packet->user.size > 0 ? packet->user : span_string(USER_DEFAULT);
         struct known_user *user = users_find(users, name);
@@ -175,6 +192,7 @@ static void take_settings(struct mqtt_connection *connection, const struct mqtt_
     uint32_t aliases = mqtt_property_number(packet->properties, MQTT_TOPIC_ALIAS_MAXIMUM, 0);
     connection->aliases_max = (uint16_t)(aliases < MQTT_ALIASES_MAX ? aliases : MQTT_ALIASES_MAX);
     connection->is_nameless = packet->client.size == 0;
+    connection->is_bridge = packet->is_bridge;
     connection->keep_alive_set = connection->version == MQTT_5 && most_s != 0 &&
                                  (packet->keep_alive_s == 0 || packet->keep_alive_s > most_s);
     /* It begins to run with the CONNACK. */
@@ -221,6 +239,9 @@ static void join(struct mqtt_connection *connection, const struct mqtt_packet *p
                     .queue_max = front->queue_max,
                     .first_unknown = connection->first_unknown,
                     .arrived_us = arrival_of(connection).earliest_us}};
+    connection->expiry_set = step.connect.expiry_s > front->expiry_s_max;
+    if (connection->expiry_set)
+        step.connect.expiry_s = front->expiry_s_max;
     if (packet->client.size > 0) {
         connection->client_hash = hash_keyed(front->secret, packet->client.data, packet->client.size);
         mqtt_take_waiting_of(front, connection->client_hash);
@@ -320,8 +341,14 @@ bool mqtt_take_connect(struct mqtt_connection *connection, const struct mqtt_pac
         mqtt_fail(connection, MQTT_BAD_AUTH_METHOD, "log in with a user name and a password, or with a certificate");
         return true;
     }
-    if (packet->client.size == 0 && !packet->clean && connection->version != MQTT_5) {
-        mqtt_fail(connection, MQTT_BAD_CLIENT_ID, "a lasting session needs a client identifier");
+    buffer_clear(&connection->name);
+    if (packet->client.size > 0 && !buffer_append(&connection->name, packet->client.data, packet->client.size)) {
+        mqtt_lacks_memory(connection);
+        return true;
+    }
+    if (packet->client.size == 0 &&
+        (connection->version == MQTT_31 || (!packet->clean && connection->version != MQTT_5))) {
+        mqtt_fail(connection, MQTT_BAD_CLIENT_ID, "a lasting session, or one of MQTT 3.1, needs a client identifier");
         return true;
     }
     if (!knows_users(connection))
@@ -361,6 +388,10 @@ static bool describe(const struct mqtt_connection *connection, struct buffer *ou
         !mqtt_property_append(
             out, &(struct mqtt_property){.id = MQTT_SERVER_KEEP_ALIVE, .number = connection->keep_alive_s}))
         return false;
+    if (connection->expiry_set &&
+        !mqtt_property_append(
+            out, &(struct mqtt_property){.id = MQTT_SESSION_EXPIRY, .number = connection->front->expiry_s_max}))
+        return false;
     return !connection->is_nameless ||
            mqtt_property_append(out, &(struct mqtt_property){.id = MQTT_ASSIGNED_CLIENT_ID,
                                                              .bytes = make_up_identifier(connection, made_up)});
@@ -382,8 +413,9 @@ void mqtt_welcome(struct mqtt_connection *connection, const struct broker_event 
         (void)mqtt_property_append(properties, &(struct mqtt_property){.id = MQTT_USER_PROPERTY,
                                                                        .bytes = span_string("dropped"),
                                                                        .value = span_string(count)});
-    struct mqtt_packet packet = {
-        .type = MQTT_CONNACK, .session_present = event->session_present, .properties = buffer_span(properties)};
+    struct mqtt_packet packet = {.type = MQTT_CONNACK,
+                                 .session_present = event->session_present && connection->version != MQTT_31,
+                                 .properties = buffer_span(properties)};
     if (!mqtt_client_takes(connection, &packet))
         packet.properties.size = needed;
     mqtt_send(connection, &packet);

@@ -88,7 +88,7 @@ static bool take_place(void *context, struct outside_place *place, const char *a
 
 static int set_up(void **state)
 {
-    static const char *const values[FRONT_OPTIONS_MAX] = {NULL, "10", "0"};
+    static const char *const values[FRONT_OPTIONS_MAX] = {NULL, "10", "0", "0"};
     static struct known_user *known[] = {&anybody};
     static struct users users = {.keeper.take_place = take_place, .list = known, .count = 1, .confirmed = true};
     (void)state;

@@ -121,6 +121,15 @@ static void publish(struct mqtt_connection *connection, const struct broker_even
     }
     if (mqtt_may_send(connection, message.payload.size))
         mqtt_send_parts(connection, packet.parts, sizeof packet.parts / sizeof *packet.parts, parcel, defers);
+    connection->front->sent_messages++;
+}
+
+void mqtt_send_own(struct mqtt_connection *connection, const struct broker_message *message)
+{
+    buffer_clear(&connection->front->outbound);
+    if (connection->phase == MQTT_SERVED && mqtt_may(connection, OP_SUBSCRIBE, message->topic) &&
+        !is_behind(connection, message, false))
+        publish(connection, &(struct broker_event){.message = *message, .is_asked_for = true}, NULL);
 }
 
 /* `found` is the parcel that has the message, if there is one. */
@@ -180,6 +189,7 @@ static const char *why_closed(uint8_t reason)
 {
     return reason == BROKER_TAKEN_OVER       ? "another connection has taken over the session of this client identifier"
            : reason == BROKER_QUOTA_EXCEEDED ? "the memory of the group mqtt is full; try again later"
+           : reason == BROKER_BY_OPERATOR    ? "an operator has closed this connection"
                                              : "the broker has ended this connection";
 }
 
@@ -205,6 +215,8 @@ void mqtt_on_event(void *state, const struct broker_event *event)
     case BROKER_SUBSCRIBED:
     case BROKER_UNSUBSCRIBED:
         send_codes(connection, event->kind == BROKER_SUBSCRIBED ? MQTT_SUBACK : MQTT_UNSUBACK, event);
+        if (event->kind == BROKER_SUBSCRIBED)
+            mqtt_system_subscribed(connection, event->packet);
         break;
     case BROKER_SEND_PUBLISH:
         send_message(connection, event, parcel);
@@ -233,7 +245,12 @@ void mqtt_on_lost(void *state, const char *why)
 {
     struct mqtt_front *front = state;
     mqtt_parcels_forget(&front->parcels);
-    for (uint32_t i = 0; i < front->place_count; i++)
-        if (front->places[i].connection != NULL && mqtt_is_attached(front->places[i].connection))
-            mqtt_dismiss(front->places[i].connection, MQTT_UNAVAILABLE, why);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < front->place_count; i++) {
+        if (front->places[i].connection != NULL && mqtt_is_attached(front->places[i].connection)) {
+            mqtt_dismiss_quietly(front->places[i].connection, MQTT_UNAVAILABLE, why);
+            count++;
+        }
+    }
+    mqtt_log_lost(front, count, why);
 }

@@ -143,7 +143,7 @@ bool mqtt_review_output(struct mqtt_connection *connection, bool wants_memory)
         release_deferred(connection);
     answer_invitation(connection);
     size_t kept = mqtt_unsent(connection) - (parcels_crowd(connection->front) ? 0 : connection->backlog.shared);
-    return wants_memory && connection->offered > 0 && kept > MQTT_SMALL_BYTES;
+    return wants_memory && (connection->offered > 0 || connection->websocket != NULL) && kept > MQTT_SMALL_BYTES;
 }
 
 /* ---- for the host ---- */
@@ -173,9 +173,8 @@ static void gather(struct mqtt_connection *connection)
     }
 }
 
-struct span mqtt_output(void *state)
+struct span mqtt_output(struct mqtt_connection *connection)
 {
-    struct mqtt_connection *connection = state;
     if (connection->backlog.bytes > 0)
         gather(connection);
     struct span bytes = mqtt_backlog_first(&connection->backlog);
@@ -199,12 +198,12 @@ static void output_has_left(struct mqtt_connection *connection, size_t size)
         buffer_free(output);
 }
 
-void mqtt_output_sent(void *state, size_t size)
+void mqtt_output_sent(struct mqtt_connection *connection, size_t size)
 {
-    struct mqtt_connection *connection = state;
     if (size == 0)
         return;
     connection->stalled_sweeps = 0;
+    connection->front->sent_bytes += size;
     connection->offered -= size;
     if (gathered(connection) > 0) {
         output_has_left(connection, size);

@@ -91,8 +91,8 @@ class Test(unittest.TestCase):
 class Packets(Test):
     def test_each_quality_of_service_crosses_nodes_and_versions(self):
         new, old = self.client(node=1), self.client(node=2, version=4)
-        self.assertEqual(new.subscribe("cross/+", "a#", subscription=300), [2, 0x8f])
-        self.assertEqual(old.subscribe("cross/#", "a#", options=1), [1, 0x80])
+        self.assertEqual(new.subscribe("cross/+", "/" * 200, subscription=300), [2, 0x8f])
+        self.assertEqual(old.subscribe("cross/#", "/" * 200, options=1), [1, 0x80])
         sender = self.client()
         for qos in range(3):
             sender.publish("cross/t", b"%d" % qos, qos, id=7 + qos, user_property=("a", "b"), expiry=500)
@@ -374,7 +374,7 @@ class Users(Test):
 
     def test_nobody_publishes_to_sys(self):
         reader, new, old = self.client(), self.client(), self.client(version=4, will="$SYS/will")
-        reader.subscribe("$SYS/#", "$SYSTEM")
+        reader.subscribe("$SYS/+", "$SYS", "$SYSTEM")
         retained = figures()["retained"]
         self.assertEqual([self.put(new, "$SYS/a", b"x", retain=True, alias=1), self.put(new, "", alias=1),
                           self.put(new, "$SYS")], [0x87] * 3)

@@ -20,6 +20,7 @@
 #include "front/resp/config/front_tls.h"
 #include "host/real/clock.h"
 #include "host/real/process.h"
+#include "host/real/proxy/proxy_lobby.h"
 #include "host/real/read_budget.h"
 #include "host/real/socket.h"
 
@@ -88,6 +89,7 @@ struct gathering {
 
 struct clients {
     struct client_ports ports;
+    struct proxy_lobby proxied;
     struct tls_lobby lobby;
     uint32_t left_to_others; /* descriptors of the other fronts */
     bool stopped;
@@ -594,7 +596,7 @@ static void welcome(void *context, int fd, const struct socket_address *from, st
     client_poll(client);
 }
 
-static void accepted(void *context, int fd, const struct socket_address *from, enum port_kind kind)
+static void admit(void *context, int fd, const struct socket_address *from, enum port_kind kind)
 {
     struct clients *clients = context;
     if (kind == PORT_PLAIN) {
@@ -611,6 +613,16 @@ static void accepted(void *context, int fd, const struct socket_address *from, e
     uint32_t taken = front_counters(clients->resp)->clients + clients->left_to_others;
     tls_lobby_enter(&clients->lobby, fd, from, most > taken + GUESTS_MIN ? most - taken : GUESTS_MIN,
                     kind == PORT_EITHER);
+}
+
+static void accepted(void *context, int fd, const struct socket_address *from, enum port_kind kind)
+{
+    proxy_lobby_enter(&((struct clients *)context)->proxied, fd, from, kind);
+}
+
+void clients_expect_proxies(struct clients *clients, const char *proxies)
+{
+    (void)proxy_networks_parse(proxies, &clients->proxied.proxies);
 }
 
 void clients_leave_descriptors(struct clients *clients, uint32_t count)
@@ -672,6 +684,8 @@ int clients_create(struct clients **out, uv_loop_t *loop, const struct node *nod
                                         .admit = welcome,
                                         .complain = complain};
     tls_lobby_open(&clients->lobby, loop);
+    clients->proxied = (struct proxy_lobby){.loop = loop, .context = clients, .admit = admit, .complain = complain};
+    list_init(&clients->proxied.guests);
     *out = clients;
     return OK;
 }
@@ -719,6 +733,7 @@ void clients_stop(struct clients *clients)
         return;
     clients->stopped = true;
     client_ports_close(&clients->ports);
+    proxy_lobby_clear(&clients->proxied);
     tls_lobby_clear(&clients->lobby);
     for (struct client *client = clients->first; client != NULL; client = client->next)
         client_poll(client);

@@ -39,6 +39,8 @@ void clients_secure(struct clients *clients, const struct tls_settings *settings
 /* For such a front: its connections count against maxclients-per-address, together with those of all others, and
  * there may be `count_max` of them. */
 void clients_share_limits(struct clients *clients, const struct users *users, uint32_t count_max);
+/* For a list that proxy_networks_parse takes. */
+void clients_expect_proxies(struct clients *clients, const char *proxies);
 /* Which is borrowed. 0, or ERROR_NO_MEMORY. */
 int clients_use_crew(struct clients *clients, struct crew *crew);
 /* What other threads than the loop's did. */

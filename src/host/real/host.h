@@ -31,6 +31,7 @@ struct participant_options {
 struct host_front_options {
     uint32_t port, tls_port;               /* 0: closed. The front runs if one is open */
     const char *host;                      /* of those ports; NULL or empty: that of `listen` */
+    const char *proxies;                   /* may be NULL */
     const char *values[FRONT_OPTIONS_MAX]; /* of the options that the kind declares; borrowed */
 };
 

@@ -14,6 +14,7 @@
 #include "host/real/clock.h"
 #include "host/real/host_internal.h"
 #include "host/real/process.h"
+#include "host/real/proxy/proxy_lobby.h"
 #include "node/node_ports.h"
 
 /* Address space for each front beside RESP; touched as it is used. */
@@ -93,6 +94,12 @@ static int check_front(const struct real_host *host, uint32_t place, char *why, 
         snprintf(why, why_size, "%s", fault);
         return ERROR_INVALID;
     }
+    struct proxy_networks proxies;
+    if (!proxy_networks_parse(options->proxies, &proxies)) {
+        snprintf(why, why_size, "--%s takes up to %d addresses or networks, such as 10.0.0.7,10.1.0.0/16",
+                 kind->proxies.name, PROXY_NETWORKS_MAX);
+        return ERROR_INVALID;
+    }
     if (options->port == options->tls_port) {
         snprintf(why, why_size, "--%s and --%s are both %u; choose another number for one, or leave one out",
                  kind->port.name, kind->tls.port.name, options->port);
@@ -143,7 +150,8 @@ static uint32_t descriptors_before(const struct host_options *options, uint32_t 
         if (is_wanted(options, place))
             count += connections_allowed(place, count) +
                      (front_kind_at(place)->next_inquiry != NULL ? FRONT_INQUIRIES_MAX : 0) +
-                     (options->fronts[place].tls_port != 0 ? CLIENTS_GUESTS_MAX : 0);
+                     (options->fronts[place].tls_port != 0 ? CLIENTS_GUESTS_MAX : 0) +
+                     (options->fronts[place].proxies != NULL ? PROXY_GUESTS_MAX : 0);
     return count;
 }
 
@@ -205,6 +213,8 @@ static int open_ports(struct real_host *host, uint32_t place, char *why, size_t 
         if (status == OK)
             clients_share_limits(ports->clients, front_users(host->front),
                                  connections_allowed(place, descriptors_before(&host->options, place)));
+        if (status == OK)
+            clients_expect_proxies(ports->clients, host->options.fronts[place].proxies);
         tls_address = address;
         socket_address_set_port(&tls_address, tls);
         if (status == OK && client_ports_set(clients_ports(ports->clients), plain, 0, why, why_size) != OK)

@@ -8,7 +8,7 @@
 #include "node/node_members.h"
 #include "node/node_stop.h"
 
-static const int64_t STEP_NS = NS_PER_S, ANSWERS_NS_MAX = 30 * NS_PER_S;
+static const int64_t STEP_NS = NS_PER_S, FRONTS_NS = 4 * NS_PER_S, ANSWERS_NS_MAX = 30 * NS_PER_S;
 
 /* A client whose connection is handed over needs an answer to each request, even if that is a timeout. The node waits
  * this much longer for it than for a client whose connection is closed. */
@@ -25,7 +25,13 @@ static bool owes_answers(const struct real_host *host)
     /* The node asks for things itself too, which nobody waits for. Only the connections of RESP are handed over. */
     bool closes_clients = host->front_count > 1 || (!host->hands_over && front_counters(host->front)->clients > 0);
     return closes_clients && clock_monotone_ns() < host->stop_by_ns - longer_ns(host) &&
-           (node_awaits_answers(host->node) || host_fronts_are_stopping(host));
+           node_awaits_answers(host->node);
+}
+
+/* The broker takes a few seconds to hear of the wills of 100,000 clients. */
+static bool awaits_fronts(const struct real_host *host)
+{
+    return host_fronts_are_stopping(host) && clock_monotone_ns() < host->stop_by_ns + FRONTS_NS;
 }
 
 static void enter(struct real_host *host, enum stop_step step, int64_t patience_ns)
@@ -62,7 +68,7 @@ void host_stop_turn(struct real_host *host)
     bool late = clock_monotone_ns() >= host->stop_by_ns;
     if (host->stopping == STOP_LEAD && (late || !node_step_down(host->node))) {
         take_no_requests(host);
-    } else if (host->stopping == STOP_ANSWERS && (late || !owes_answers(host))) {
+    } else if (host->stopping == STOP_ANSWERS && (late || !owes_answers(host)) && !awaits_fronts(host)) {
         enter(host, STOP_OUTPUT, STEP_NS);
     } else if (host->stopping == STOP_OUTPUT && (late || !host_fronts_have_unsent(host))) {
         host->stopped = true;

@@ -136,6 +136,8 @@ static bool seems_gone(const struct member *member, const struct peer *peer)
 {
     if (peer == NULL || is_idle_guest(member, peer->id))
         return false;
+    if (peer->connected && silence_ns(member, peer) < member->service->pause_ns)
+        return false;
     if (peer->watched && peer->suspicion > 0) /* the node's detector has done the waiting */
         return silence_ns(member, peer) > member->spec->tuning.heartbeat_ns;
     int64_t reconnect_ns = 3 * peer->round_trip_ns; /* TCP, TLS and the greeting */
@@ -150,7 +152,8 @@ static bool stays_in_doubt(struct member *member, uint32_t node)
     if (doubt == NULL || node == member->spec->self)
         return false;
     if (doubt->again_ns == 0)
-        doubt->again_ns = member->node->now_ns + member_patience_ns(member) + SILENCE_S * NS_PER_S;
+        doubt->again_ns = member->node->now_ns + member_patience_ns(member) + SILENCE_S * NS_PER_S +
+                          member->service->pause_ns;
     return member->node->now_ns - node_late_ns(member->node) > doubt->again_ns;
 }
 

@@ -41,6 +41,8 @@ static void take_value(struct http_request *request, struct buffer *into)
 
 static void note_header(struct http_request *request)
 {
+    if (request->hears_header != NULL)
+        request->hears_header(request, buffer_span(&request->name), buffer_span(&request->value));
     if (is(&request->name, "authorization"))
         take_value(request, &request->authorization);
     else if (is(&request->name, "host"))

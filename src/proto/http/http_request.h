@@ -1,5 +1,5 @@
-/* Reads requests of HTTP/1.1, one at a time and whole, by llhttp. It serves etcd's JSON and the pages of --http-port.
- */
+/* Reads requests of HTTP/1.1, one at a time and whole, by llhttp. It serves etcd's JSON, the pages of --http-port,
+ * and the handshake of WebSocket. */
 #ifndef LOCKSTEP_PROTO_HTTP_HTTP_REQUEST_H
 #define LOCKSTEP_PROTO_HTTP_HTTP_REQUEST_H
 
@@ -20,7 +20,9 @@ struct http_request {
     bool drops_body;      /* the owner sets this: the rest of the body is read, but not kept */
     bool awaits_continue; /* the client has sent Expect: 100-continue. The owner answers it, and resets this */
     bool keeps_alive;
-    bool from_web_page;         /* it has the header Origin */
+    bool from_web_page; /* it has the header Origin */
+    /* The owner may set this for the headers that it wants. Both are borrowed. */
+    void (*hears_header)(struct http_request *request, struct span name, struct span value);
     enum llhttp_status failure; /* 0: none. Nothing more can be read from this connection */
 };
 

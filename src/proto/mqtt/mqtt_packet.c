@@ -66,6 +66,7 @@ static const struct shape {
 };
 
 enum { PUBLISH_RETAIN = 1, PUBLISH_QOS_SHIFT = 1, PUBLISH_DUP = 8 };
+enum { BRIDGE = 0x80 };
 enum { RESERVED = 1, CLEAN = 2, WILL = 4, WILL_QOS_SHIFT = 3, WILL_RETAIN = 32, PASSWORD = 64, USER = 128 };
 
 #define CUT_SHORT WIRE_MALFORMED("the packet ends too early, or has a string that is not UTF-8 or contains U+0000")
@@ -142,6 +143,8 @@ static struct mqtt_verdict read_header(struct reader *reader)
     if (!(shapes[out->type].senders & reader->sender) ||
         (out->type == MQTT_DISCONNECT && reader->version != MQTT_5 && reader->sender == MQTT_SERVER))
         return WIRE_FORBIDDEN("this type of packet goes in the other direction");
+    if (reader->version == MQTT_31 && shapes[out->type].flags != 0) /* it marks these as duplicates too */
+        first &= ~(uint32_t)PUBLISH_DUP;
     if (out->type != MQTT_PUBLISH)
         return (first & 15) == shapes[out->type].flags ? WIRE_OK : WIRE_MALFORMED("the packet's flags are wrong");
     out->retain = first & PUBLISH_RETAIN;
@@ -162,8 +165,10 @@ static struct mqtt_verdict read_greeting(struct reader *reader)
     bool current = span_equal(name, span_string("MQTT"));
     if (!current && !span_equal(name, span_string("MQIsdp"))) /* the name that version 3.1 has */
         return WIRE_MALFORMED("the protocol's name is not MQTT");
-    if (!current || (version != MQTT_311 && version != MQTT_5))
-        return (struct mqtt_verdict){MQTT_BAD_VERSION, "the version of MQTT must be 3.1.1 or 5"};
+    out->is_bridge = version == (BRIDGE | MQTT_31) || version == (BRIDGE | MQTT_311);
+    version -= out->is_bridge ? BRIDGE : 0;
+    if (current ? version != MQTT_311 && version != MQTT_5 : version != MQTT_31)
+        return (struct mqtt_verdict){MQTT_BAD_VERSION, "the version of MQTT must be 3.1, 3.1.1 or 5"};
     out->version = (uint8_t)version;
     reader->version = (enum mqtt_version)version;
     if (!wire_take_fixed(&reader->rest, 1, &flags) || !wire_take_fixed(&reader->rest, 2, &keep_alive_s))
@@ -176,7 +181,7 @@ static struct mqtt_verdict read_greeting(struct reader *reader)
     out->has_password = flags & PASSWORD;
     out->has_user = flags & USER;
     if ((flags & RESERVED) || out->qos > 2 || (!out->has_will && (out->qos > 0 || out->retain)) ||
-        (version == MQTT_311 && out->has_password && !out->has_user))
+        (version != MQTT_5 && out->has_password && !out->has_user))
         return WIRE_MALFORMED("the flags of the CONNECT contradict each other");
     return WIRE_OK;
 }
@@ -256,6 +261,8 @@ static struct mqtt_verdict check_filters(const struct reader *reader)
         if (!mqtt_filter_next(&list, &filter, reader->out->type == MQTT_SUBSCRIBE ? &options : NULL) ||
             !mqtt_is_string(filter))
             return CUT_SHORT;
+        if (!mqtt_is_filter(filter))
+            return WIRE_MALFORMED("a topic filter is empty, or has a wildcard or a share's name in the wrong place");
         if (options & reserved)
             return WIRE_MALFORMED("a subscription's options have reserved bits set");
         if ((options & MQTT_QOS_BITS) > 2 || options >> MQTT_RETAIN_HANDLING_SHIFT > 2)
@@ -314,8 +321,8 @@ static void put_properties(struct wire_pen *pen, struct span properties)
 
 static void put_greeting(struct wire_pen *pen, const struct mqtt_packet *packet, enum mqtt_version version)
 {
-    wire_put_binary(pen, span_string("MQTT"));
-    wire_put_fixed(pen, 1, version);
+    wire_put_binary(pen, span_string(version == MQTT_31 ? "MQIsdp" : "MQTT"));
+    wire_put_fixed(pen, 1, version | (packet->is_bridge ? BRIDGE : 0u));
     wire_put_fixed(pen, 1,
                    (uint32_t)(packet->clean * CLEAN | packet->has_will * WILL | packet->qos << WILL_QOS_SHIFT |
                               packet->retain * WILL_RETAIN | packet->has_password * PASSWORD |

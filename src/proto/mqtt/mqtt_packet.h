@@ -1,4 +1,5 @@
 /* The packets of MQTT 3.1.1 and 5 (OASIS standards of 2014 and 2019, chapters 1 to 3), in both directions.
+ * Version 3.1 is read like 3.1.1, but for its name and a flag that it allows.
  *
  * Reading takes any bytes, allocates nothing, and checks all that can be told from one packet. What it refuses gets the
  * reason code that version 5 prescribes. A packet's spans point into the bytes that it was read from. Writing checks
@@ -8,7 +9,7 @@
 
 #include "base/buffer.h"
 
-enum mqtt_version { MQTT_311 = 4, MQTT_5 = 5 };
+enum mqtt_version { MQTT_31 = 3, MQTT_311 = 4, MQTT_5 = 5 };
 enum mqtt_sender { MQTT_CLIENT = 1, MQTT_SERVER = 2 };
 
 enum mqtt_type {
@@ -45,6 +46,7 @@ enum mqtt_reason {
     MQTT_NOT_AUTHORIZED = 0x87,
     MQTT_UNAVAILABLE = 0x88,
     MQTT_BUSY = 0x89,
+    MQTT_SHUTTING_DOWN = 0x8b,
     MQTT_BAD_AUTH_METHOD = 0x8c,
     MQTT_KEEP_ALIVE_OVER = 0x8d,
     MQTT_TAKEN_OVER = 0x8e,
@@ -79,6 +81,7 @@ struct mqtt_packet {
 
     /* CONNECT: */
     uint8_t version;
+    bool is_bridge; /* Mosquitto's bridges set the highest bit of a version below 5 */
     bool clean, has_will, has_user, has_password;
     uint16_t keep_alive_s;
     struct span client, user, password, will_properties;
@@ -170,8 +173,10 @@ struct mqtt_verdict mqtt_properties_check(struct span properties, unsigned type,
 bool mqtt_is_string(struct span bytes);
 /* For a string: is it a topic name, which is not empty and has no wildcard? */
 bool mqtt_is_topic(struct span topic);
-/* For a string: is it a topic filter, shared or not? mqtt_read leaves this to the server, which answers by filter. */
+/* For a string: is it a topic filter, shared or not? */
 bool mqtt_is_filter(struct span filter);
+/* Does any topic match both? A first level that begins with $ counts as any other. */
+bool mqtt_filters_overlap(struct span one, struct span other);
 /* Splits "$share/GROUP/FILTER". For any other filter it returns false, and `inner` is the filter itself. */
 bool mqtt_filter_is_shared(struct span filter, struct span *group, struct span *inner);
 /* For a filter that is not shared. */

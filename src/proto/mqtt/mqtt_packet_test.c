@@ -52,7 +52,10 @@ static const struct sample wrong[] = {
     {MQTT_5, MQTT_CLIENT, BYTES("\xd0\0"), MQTT_PROTOCOL_ERROR},
     {MQTT_311, MQTT_SERVER, BYTES("\xe0\0"), MQTT_PROTOCOL_ERROR},
     {MQTT_5, MQTT_CLIENT, BYTES("\x10\x0c\0\4MQTT\6\2\0\0\0\0"), MQTT_BAD_VERSION},
-    {MQTT_5, MQTT_CLIENT, BYTES("\x10\x0e\0\6MQIsdp\3\2\0\0\0\0"), MQTT_BAD_VERSION},
+    {MQTT_5, MQTT_CLIENT, BYTES("\x10\x0e\0\6MQIsdp\4\2\0\0\0\0"), MQTT_BAD_VERSION},
+    {MQTT_5, MQTT_CLIENT, BYTES("\x10\x0d\0\4MQTT\x85\2\0\0\0\0\0"), MQTT_BAD_VERSION}, /* no bridge says so */
+    {MQTT_311, MQTT_CLIENT, BYTES("\x82\7\0\1\0\2a#\0"), MQTT_MALFORMED},
+    {MQTT_311, MQTT_CLIENT, BYTES("\xa2\4\0\1\0\0"), MQTT_MALFORMED},
     {MQTT_5, MQTT_CLIENT, BYTES("\x10\x0c\0\4MQTT\4\3\0\0\0\0"), MQTT_MALFORMED},           /* the reserved flag */
     {MQTT_5, MQTT_CLIENT, BYTES("\x10\x0c\0\4MQTT\4\x20\0\0\0\0"), MQTT_MALFORMED},         /* retains no will */
     {MQTT_5, MQTT_CLIENT, BYTES("\x10\x0e\0\4MQTT\4\x40\0\0\0\0\0\0"), MQTT_MALFORMED},     /* a password alone */

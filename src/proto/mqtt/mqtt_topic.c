@@ -74,6 +74,22 @@ bool mqtt_is_filter(struct span filter)
     return true;
 }
 
+bool mqtt_filters_overlap(struct span one, struct span other)
+{
+    for (bool one_goes_on = true, other_goes_on = true; one_goes_on || other_goes_on;) {
+        struct span levels[2] = {{0}, {0}};
+        bool has_both = one_goes_on && other_goes_on;
+        one_goes_on = one_goes_on && take_level(&one, &levels[0]);
+        other_goes_on = other_goes_on && take_level(&other, &levels[1]);
+        if (span_equal(levels[0], span_string("#")) || span_equal(levels[1], span_string("#")))
+            return true;
+        if (!has_both || !(span_equal(levels[0], levels[1]) || span_equal(levels[0], span_string("+")) ||
+                           span_equal(levels[1], span_string("+"))))
+            return false;
+    }
+    return true;
+}
+
 bool mqtt_filter_matches(struct span filter, struct span topic)
 {
     if (topic.size > 0 && topic.data[0] == '$' && filter.size > 0 && (filter.data[0] == '+' || filter.data[0] == '#'))

@@ -107,7 +107,8 @@ static struct result execute_batch(struct broker *broker, const struct delivery 
     while (batch.rest.size > 0 && !broker->broadcasts && broker->effort < EFFORT_MAX &&
            passed_events(broker).size < PASS_BYTES) {
         if (!argument_next(&batch.rest, &bytes) || !broker_step_read(bytes, &step) ||
-            (step.kind == BROKER_GO_ON && !broker_speaks(broker, LEVEL_STEPS)))
+            (step.kind == BROKER_GO_ON && !broker_speaks(broker, LEVEL_STEPS)) ||
+            (step.kind == BROKER_DISCONNECT && step.disconnect.grace_s != 0 && !broker_speaks(broker, LEVEL_FLEETS)))
             result.outcome = BROKER_MALFORMED;
         else
             result.outcome = broker->passes ? pass(broker, link, &step) : take(broker, link, &step);
@@ -158,6 +159,12 @@ static int64_t first_deadline_ms(const struct broker *broker)
     return items_count(row) > 0 ? (int64_t)item_key_number(items_at(row, 0).key, 0, 8) : NEVER_MS;
 }
 
+static void pass_shares_on(struct broker *broker, uint64_t number)
+{
+    broker_deadline_move(broker, DEADLINE_SHARES, number, first_deadline_ms(broker), NEVER_MS);
+    broker_shares_pass_on(broker, number);
+}
+
 static enum broker_outcome tick(struct broker *broker)
 {
     broker_sweep(broker);
@@ -173,6 +180,8 @@ static enum broker_outcome tick(struct broker *broker)
             broker_end_some_orphans(broker);
         else if (item_key_number(key, 8, 8) == DEADLINE_ENDED)
             broker_ended_forget(broker, number);
+        else if (item_key_number(key, 8, 8) == DEADLINE_SHARES)
+            pass_shares_on(broker, number);
         else if (!broker_session_settle(broker, number))
             return BROKER_WAITS;
     }
@@ -266,7 +275,8 @@ static void deliver(void *self, const struct delivery *delivery, struct service_
 {
     struct broker *broker = self;
     uint16_t op = delivery->command.op;
-    if (op != OP_TICK && (op < BROKER_OP_OPEN || op > BROKER_OP_REFOUND)) {
+    bool has_fleets = delivery->level == 0 || delivery->level >= LEVEL_FLEETS;
+    if (op != OP_TICK && (op < BROKER_OP_OPEN || op > (has_fleets ? BROKER_OP_END : BROKER_OP_REFOUND))) {
         (void)reply_error(out->reply, "ERR this group runs the MQTT broker; reach it through --mqtt-port");
         return;
     }
@@ -274,8 +284,13 @@ static void deliver(void *self, const struct delivery *delivery, struct service_
     broker->passes = op == BROKER_OP_PASS;
     if (!delivery->read)
         advance(broker, delivery->time_ns);
-    const struct result result = execute(broker, delivery);
-    answer(broker, &result);
+    struct result result = {.outcome = BROKER_DONE};
+    if (op != OP_TICK && op >= BROKER_OP_SESSIONS) {
+        broker_fleet_command(broker, delivery);
+    } else {
+        result = execute(broker, delivery);
+        answer(broker, &result);
+    }
     broker_push(broker);
     if (!delivery->read)
         after_update(broker, op == OP_TICK && result.outcome == BROKER_WAITS);
@@ -349,6 +364,7 @@ const struct service broker_service = {
     .create = create,
     .deliver = deliver,
     .hear = hear,
+    .pause_ns = 10 * NS_PER_S,
     .checkpoint_begin = row_store_checkpoint_begin,
     .checkpoint_next = row_store_checkpoint_next,
     .checkpoint_end = row_store_checkpoint_end,

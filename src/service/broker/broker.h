@@ -47,6 +47,7 @@ enum broker_reason {
     BROKER_TOPIC_INVALID = 0x90,
     BROKER_PACKET_UNKNOWN = 0x92,
     BROKER_QUOTA_EXCEEDED = 0x97, /* the group's memory is full */
+    BROKER_BY_OPERATOR = 0x98,
     /* MQTT has no such reasons: */
     BROKER_OWNED = 0xfd,      /* the session is another user's */
     BROKER_OVERTAKEN = 0xfe,  /* the session has had a CONNECT of which the front did not know */
@@ -101,6 +102,9 @@ struct broker_disconnect {
     bool drops_will; /* false for a connection that broke or timed out */
     bool sets_expiry;
     uint32_t expiry_s;
+    /* From LEVEL_FLEETS on, if it is the node that ends the connection on purpose: the will waits at least so long, and
+     * is dropped if the client connects again meanwhile, even to a clean session. */
+    uint32_t grace_s;
 };
 
 /* MQTT 5's byte of subscription options. */

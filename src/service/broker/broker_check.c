@@ -58,7 +58,8 @@ static const char *check_queue(struct broker *broker, struct census *census, con
         in_flight != session->in_flight || flight_bytes != session->flight_bytes || session->next > session->sent ||
         session->sent > session->end)
         return "BROKER-4 a session knows its queue";
-    return in_flight <= session->receive_max ? NULL : "BROKER-5 no more is in flight than the client allows";
+    return in_flight == 0 || in_flight <= session->receive_max ? NULL
+                                                               : "BROKER-5 no more is in flight than the client allows";
 }
 
 static const char *check_session(struct broker *broker, struct census *census, uint64_t number)
@@ -158,6 +159,9 @@ const char *broker_check(void *self)
     const char *broken = check_subscriptions(broker);
     census.has_orphans = has_deadline(broker, &census, DEADLINE_ORPHANS, 0, ORPHANS_DUE_MS);
     census.counts[ROW_DEADLINES] = census.has_orphans;
+    struct items_cursor deadlines = items_from(&broker->rows[ROW_DEADLINES], 0);
+    for (struct item item; items_next(&deadlines, &item);) /* these may outlast their session by a second */
+        census.counts[ROW_DEADLINES] += item_key_number(item.key, 8, 8) == DEADLINE_SHARES;
     for (struct item item; broken == NULL && items_next(&cursor, &item);)
         broken = check_session(broker, &census, item_key_number(item.key, 0, 8));
     if (broken == NULL)

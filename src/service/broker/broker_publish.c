@@ -53,6 +53,8 @@ static bool offer_to_member(struct broker *broker, uint64_t rank, const struct l
     struct session session;
     entry_merge(broker, &entry, &match, &letter->message);
     broker_session_load(broker, match.session, &session);
+    if (!session_is_connected(&session) && session.queued == 0) /* those that are connected may only be full */
+        broker_shares_expect(broker, match.session, false);
     return offer(broker, &session, letter, entry);
 }
 
@@ -121,6 +123,22 @@ bool broker_share_hand_on(struct broker *broker, uint64_t rank, const struct let
     struct choice near = choose(broker, rank, letter, SHARE_LOOKS);
     return offer_in_turn(broker, rank, letter,
                          near.fit > FIT_FULL ? near.member : first_with_room(broker, rank, letter, near.member));
+}
+
+enum row_room broker_share_give_to_present(struct broker *broker, uint64_t rank, const struct letter *letter,
+                                           bool *is_used)
+{
+    struct choice best = choose(broker, rank, letter, UINT64_MAX);
+    *is_used = best.fit >= FIT_BUSY && offer_in_turn(broker, rank, letter, best.member);
+    if (best.fit >= FIT_BUSY)
+        return ROOM_THERE;
+    for (uint64_t last = rank + broker_share_size(broker, rank); last > rank; last--) {
+        struct session session;
+        broker_session_load(broker, member_at(broker, last).session, &session);
+        if (session_is_connected(&session))
+            return ROOM_COMING;
+    }
+    return ROOM_LACKING;
 }
 
 bool broker_share_pass_on(struct broker *broker, uint64_t rank, const struct letter *letter, uint64_t refuser,

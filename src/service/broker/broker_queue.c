@@ -186,6 +186,15 @@ static void tell_release(struct broker *broker, const struct session *session, u
                     .kind = BROKER_SEND_PUBREL, .reason = reason, .packet = packet, .connection = session->connection});
 }
 
+/* A client that still awaited the PUBREL of a former cluster would take a message with QoS 2 for a duplicate. */
+static void send_at(struct broker *broker, const struct session *session, const struct letter *letter,
+                    const struct entry *entry, uint64_t place)
+{
+    if (entry->qos == 2 && place >= session->sent && place < session->doubted_end)
+        tell_release(broker, session, packet_at(place), BROKER_PACKET_UNKNOWN);
+    broker_send(broker, session, letter, entry, packet_at(place), place < session->sent);
+}
+
 static void take_off(struct broker *broker, struct session *session, uint64_t place, const struct entry *entry)
 {
     session->next = place + 1;
@@ -216,7 +225,7 @@ bool broker_queue_send_ahead(struct broker *broker, struct session *session, con
         return false;
     enter(broker, session, place, letter, &entry);
     broker_letter_use(broker, letter->number);
-    broker_send(broker, session, letter, &entry, packet_at(place), false);
+    send_at(broker, session, letter, &entry, place);
     take_off(broker, session, place, &entry);
     return true;
 }
@@ -240,7 +249,7 @@ void broker_queue_pump(struct broker *broker, struct session *session, uint64_t 
             struct letter letter = broker_letter_load(broker, found.entry.message);
             if (drop_if_expired(broker, session, &found, &letter))
                 continue;
-            broker_send(broker, session, &letter, &found.entry, packet_at(found.place), found.place < session->sent);
+            send_at(broker, session, &letter, &found.entry, found.place);
         }
         take_off(broker, session, found.place, &found.entry);
     }
@@ -307,7 +316,7 @@ bool broker_queue_offer(struct broker *broker, struct session *session, const st
     uint64_t place = session->end++;
     enter(broker, session, place, letter, &entry);
     if (open && has_packet(broker, session, place)) {
-        broker_send(broker, session, letter, &entry, packet_at(place), false);
+        send_at(broker, session, letter, &entry, place);
         take_off(broker, session, place, &entry);
     } else {
         broker_sweep_expect(broker, letter->expires_ms);
@@ -323,15 +332,6 @@ void broker_queue_resume(struct broker *broker, struct session *session)
             broker_entry_remove(broker, session, &found);
     broker_walk_announce(broker, session);
     broker_queue_pump(broker, session, 0);
-}
-
-void broker_queue_forget_released(struct broker *broker, struct session *session)
-{
-    struct found found;
-    for (uint64_t place = 0; broker_entry_from(broker, session, place, &found) && found.place < session->sent;
-         place = found.place + 1)
-        if (found.entry.message == 0)
-            broker_entry_remove(broker, session, &found);
 }
 
 /* ---- handing on ---- */

@@ -42,6 +42,10 @@ static void end_connection(struct broker *broker, struct session *session)
     session->link = (struct link){0};
     session->connection = session->next = session->in_flight = session->flight_bytes = session->is_invited = 0;
     set_times(broker, session, after_s(broker, session->expiry_s), after_s(broker, session->will_delay_s));
+    if (broker_speaks(broker, LEVEL_FLEETS)) {
+        session->left_ms = broker->numbers.now_ms;
+        broker_shares_leave(broker, session);
+    }
     broker_session_save(broker, session);
     broker->effort++;
 }
@@ -140,6 +144,20 @@ bool broker_session_settle(struct broker *broker, uint64_t number)
     return true;
 }
 
+/* A session that should have ended stays only for its will, so it gets no more messages. */
+static void excuse(struct broker *broker, struct session *session, uint32_t grace_s)
+{
+    int64_t until_ms = after_s(broker, grace_s);
+    if (session->will_ms == NEVER_MS)
+        return;
+    if (session->expiry_s == 0)
+        broker_unsubscribe_all(broker, session->number);
+    session->absence = SESSION_EXCUSED;
+    set_times(broker, session, session->ends_ms > until_ms ? session->ends_ms : until_ms,
+              session->will_ms > until_ms ? session->will_ms : until_ms);
+    broker_session_save(broker, session);
+}
+
 void broker_disconnect(struct broker *broker, uint64_t number, const struct broker_disconnect *disconnect)
 {
     struct session session;
@@ -149,6 +167,8 @@ void broker_disconnect(struct broker *broker, uint64_t number, const struct brok
     if (disconnect->sets_expiry)
         session.expiry_s = disconnect->expiry_s;
     end_connection(broker, &session);
+    if (disconnect->grace_s != 0)
+        excuse(broker, &session, disconnect->grace_s);
     (void)broker_session_settle(broker, number);
 }
 
@@ -165,7 +185,19 @@ void broker_close(struct broker *broker, uint64_t number, enum broker_reason rea
     struct session session;
     broker_session_load(broker, number, &session);
     close_connection(broker, &session, reason);
-    (void)broker_session_settle(broker, number);
+    if (reason != BROKER_BY_OPERATOR || !broker->broadcasts) /* a will is not published during a broadcast */
+        (void)broker_session_settle(broker, number);
+}
+
+void broker_session_end(struct broker *broker, uint64_t number)
+{
+    struct session session;
+    broker_session_load(broker, number, &session);
+    session.absence = 0;
+    set_times(broker, &session, broker->numbers.now_ms, session.will_ms);
+    broker_session_save(broker, &session);
+    if (!broker->broadcasts)
+        (void)broker_session_settle(broker, number);
 }
 
 /* An orphan takes no step, and what is sent to it is lost. So for all others it is as if its link had ended later. */
@@ -209,8 +241,18 @@ void broker_link_ended(struct broker *broker, struct link link)
         broker_end_some_orphans(broker);
 }
 
-/* The former cluster may have gone on from this state. Its packet identifiers then mean other messages to the clients,
- * which must forget them, and a will may have been published or taken back. What is queued or subscribed stays. */
+static bool has_retained_will(struct broker *broker, uint64_t number)
+{
+    struct broker_message will = {.retain = false};
+    struct span value;
+    if (broker_get(broker, ROW_WILLS, key_of(number), &value))
+        broker_message_read(&(struct wire){.rest = value}, &will);
+    return will.retain;
+}
+
+/* The former cluster may have gone on from this state, so packet identifiers may mean other messages to the clients,
+ * and a will may have been published or taken back. A retained one is published all the same, since it replaces what
+ * says that its device is there. What is queued or subscribed stays. */
 void broker_sessions_refound(struct broker *broker)
 {
     struct items *sessions = &broker->rows[ROW_SESSIONS];
@@ -218,11 +260,12 @@ void broker_sessions_refound(struct broker *broker)
     for (uint64_t rank = 0; rank < items_count(sessions); rank++) {
         struct session session;
         broker_session_load(broker, item_key_number(items_at(sessions, rank).key, 0, 8), &session);
-        (void)broker_remove(broker, ROW_WILLS, key_of(session.number));
+        if (!has_retained_will(broker, session.number))
+            (void)broker_remove(broker, ROW_WILLS, key_of(session.number));
         broker_remove_all(broker, ROW_RECEIVED, session.number);
-        broker_queue_forget_released(broker, &session);
-        set_times(broker, &session, after_s(broker, session.expiry_s), NEVER_MS);
-        session.last_connect = SESSION_REWOUND;
+        set_times(broker, &session, after_s(broker, session.expiry_s), after_s(broker, session.will_delay_s));
+        session.last_connect = session.absence = 0;
+        session.doubted_end = session.sent + PACKETS;
         broker_session_save(broker, &session);
     }
 }
@@ -253,10 +296,18 @@ static struct span owner_of(struct broker *broker, uint64_t number)
 
 /* Ends the former connection, and the session too unless it is to be resumed. A will that is due goes out now, so that
  * it precedes what the new connection publishes. */
-static bool clear_the_way(struct broker *broker, uint64_t number, bool resumes)
+static bool clear_the_way(struct broker *broker, uint64_t number, bool resumes, bool is_foreign)
 {
     struct session session;
     broker_session_load(broker, number, &session);
+    if (!session_is_connected(&session) && session.absence == SESSION_EXCUSED) {
+        resumes &= session.expiry_s == BROKER_NEVER ||
+                   broker->numbers.now_ms - session.left_ms < (int64_t)session.expiry_s * MS_PER_S;
+        if (!is_foreign && session.will_ms > broker->numbers.now_ms)
+            (void)broker_remove(broker, ROW_WILLS, key_of(number));
+        set_times(broker, &session, session.ends_ms, session.will_ms);
+        broker_session_save(broker, &session);
+    }
     if (session_is_connected(&session))
         close_connection(broker, &session, BROKER_TAKEN_OVER);
     if (!resumes) {
@@ -376,7 +427,7 @@ bool broker_connect(struct broker *broker, struct link link, const struct broker
     bool is_foreign = number != 0 && !span_equal(owner_of(broker, number), connect->owner);
     if (is_foreign && is_kept_for_owner(broker, link, step, number))
         return true;
-    if (number != 0 && !clear_the_way(broker, number, !connect->clean_start && !is_foreign))
+    if (number != 0 && !clear_the_way(broker, number, !connect->clean_start && !is_foreign, is_foreign))
         return false;
     number = broker_get_number(broker, ROW_CLIENTS, key_of_text(connect->client));
     enum row_room room = broker_room(broker, bytes_for(step, number == 0));
@@ -400,5 +451,6 @@ bool broker_connect(struct broker *broker, struct link link, const struct broker
     session.dropped = 0;
     broker_queue_resume(broker, &session);
     broker_session_save(broker, &session);
+    broker_shares_join(broker, session.number);
     return true;
 }

@@ -51,7 +51,7 @@ enum broker_row {
     ROW_COUNT
 };
 
-enum deadline { DEADLINE_SESSION, DEADLINE_RETAINED, DEADLINE_ORPHANS, DEADLINE_ENDED };
+enum deadline { DEADLINE_SESSION, DEADLINE_RETAINED, DEADLINE_ORPHANS, DEADLINE_ENDED, DEADLINE_SHARES };
 enum { ORPHANS_DUE_MS = 1 }; /* the time of the one deadline of that kind, so it comes before all others */
 
 enum {
@@ -73,7 +73,7 @@ struct link {
     uint64_t node, tie;
 };
 
-/* The session has gone back in time, and its client has not shown that it knows. What that remembers may be wrong. */
+/* An older release has restored the session, and its client has not shown that it knows. */
 #define SESSION_REWOUND (UINT64_C(1) << 63)
 
 /* What is kept for a while of a session that has ended, so that a delayed CONNECT is still recognised. There are few
@@ -88,10 +88,23 @@ struct ended {
 struct session {
     uint64_t number;
     struct link link; /* all 0 while it has no connection */
-    uint64_t connection;
-    uint64_t last_connect; /* the number of that CONNECT, and the bit SESSION_REWOUND */
+    /* Of each union, the first field counts while it has a connection, and the second while it has none. */
+    union {
+        uint64_t connection;
+        int64_t left_ms; /* 0: that was below LEVEL_FLEETS */
+    };
+    uint64_t last_connect; /* the number of its last CONNECT, and the bit SESSION_REWOUND */
     uint64_t bookmark;
-    uint64_t expiry_s, will_delay_s, receive_max, queue_max, closes_on_failure;
+    uint64_t expiry_s, will_delay_s;
+    union {
+        uint64_t receive_max;
+        uint64_t shared_from; /* the place at which broker_shares_pass_on goes on */
+    };
+    uint64_t queue_max;
+    union {
+        uint64_t closes_on_failure;
+        uint64_t absence; /* may be SESSION_EXCUSED */
+    };
     int64_t ends_ms, will_ms; /* NEVER_MS while it has a connection */
 
     /* Its entries have ascending *places*, and a place decides the packet identifier. */
@@ -109,7 +122,11 @@ struct session {
     /* Its item has these only while one of them is not 0. */
     uint64_t walks;      /* among its entries (broker_walk.c) */
     uint64_t is_invited; /* its front owes a BROKER_GO_ON */
+    /* It has been restored, so its client may take the packet identifiers of the places before this one for those of
+     * messages that it got from the former cluster. */
+    uint64_t doubted_end;
 };
+enum { SESSION_EXCUSED = 2 }; /* its will and its end wait for the grace_s of a DISCONNECT */
 #define SESSION_PLAIN_SIZE offsetof(struct session, walks)
 
 /* A message in a queue. */
@@ -363,8 +380,6 @@ bool broker_queue_drop_any_expired(struct broker *broker);
 int64_t broker_queue_expire(struct broker *broker, uint64_t rank);
 /* Begins to send to a new connection. The caller saves the session. */
 void broker_queue_resume(struct broker *broker, struct session *session);
-/* Removes the entries that only wait for a PUBCOMP. The caller saves the session. */
-void broker_queue_forget_released(struct broker *broker, struct session *session);
 /* PUBACK, PUBREC and PUBCOMP. */
 void broker_queue_acknowledge(struct broker *broker, uint64_t number, const struct broker_step *step);
 /* Of a session that has no subscriptions any more: hands on what came through a share, and drops the rest. */
@@ -446,6 +461,10 @@ bool broker_pass(struct broker *broker, struct link link, uint64_t publisher, co
 bool broker_share_hand_on(struct broker *broker, uint64_t rank, const struct letter *letter);
 bool broker_share_pass_on(struct broker *broker, uint64_t rank, const struct letter *letter, uint64_t refuser,
                           uint32_t refusals, uint64_t others);
+/* The same for a member that is connected. ROOM_COMING: there is one, but none has room. ROOM_LACKING: there is none.
+ * `is_used` is as broker_queue_offer returns it. */
+enum row_room broker_share_give_to_present(struct broker *broker, uint64_t rank, const struct letter *letter,
+                                           bool *is_used);
 void broker_retained_remove(struct broker *broker, struct span topic);
 /* Finds a retained topic under $SYS, from a release that let clients publish there. No client can read or delete it, so
  * ticks remove it. False: there is none, or the group may still have a node of such a release. */
@@ -453,6 +472,22 @@ bool broker_retained_system_topic(struct broker *broker, struct span *out);
 /* The steps PUBLISH and PUBREL. False: it must wait for memory, and has changed nothing. */
 bool broker_take_publish(struct broker *broker, struct link link, uint64_t number, const struct broker_step *step);
 void broker_take_pubrel(struct broker *broker, struct link link, uint64_t number, const struct broker_step *step);
+
+/* ---- broker_shares.c ---- */
+
+/* After a session has got a connection, or a subscription. */
+void broker_shares_join(struct broker *broker, uint64_t number);
+/* After it has lost its connection. The caller saves it. */
+void broker_shares_leave(struct broker *broker, struct session *session);
+/* Has a tick look at the queue of a session without a connection, at once or within a second. */
+void broker_shares_expect(struct broker *broker, uint64_t number, bool at_once);
+/* For that tick. */
+void broker_shares_pass_on(struct broker *broker, uint64_t number);
+
+/* ---- broker_fleet.c ---- */
+
+/* Executes one of the operators' commands, and writes its reply. */
+void broker_fleet_command(struct broker *broker, const struct delivery *delivery);
 
 /* ---- broker_subscribe.c ---- */
 
@@ -470,6 +505,8 @@ bool broker_connect(struct broker *broker, struct link link, const struct broker
 void broker_disconnect(struct broker *broker, uint64_t number, const struct broker_disconnect *disconnect);
 /* Ends a session's connection, and tells its front why. */
 void broker_close(struct broker *broker, uint64_t number, enum broker_reason reason);
+/* Ends a session without a connection now. Its will is published first, which may have to wait for a tick. */
+void broker_session_end(struct broker *broker, uint64_t number);
 void broker_link_ended(struct broker *broker, struct link link);
 /* An *orphan* is a connection whose link has ended. These end some of them and leave the rest to ticks, or end all. */
 void broker_end_some_orphans(struct broker *broker);

@@ -203,11 +203,13 @@ bool broker_subscribe(struct broker *broker, uint64_t number, const struct broke
         return false;
     broker_session_load(broker, number, &session);
     struct plan *plan = (struct plan *)(void *)plans->data;
+    bool shares = false;
     for (struct wire list = {.rest = step->filters}; broker_filter_next(&list, &filter); plan++) {
         if (plan->needs_room && room == ROOM_LACKING)
             plan->reason = BROKER_QUOTA_EXCEEDED;
         plan->gets_retained = plan->reason < BROKER_FAILURE && subscribe(broker, number, &filter, step->identifier);
         *scratch_grow(reasons, 1) = plan->reason;
+        shares |= span_begins(filter.text, span_string("$share/"));
     }
     tell_reasons(broker, session.link, step, BROKER_SUBSCRIBED, reasons);
     plan = (struct plan *)(void *)plans->data;
@@ -220,6 +222,8 @@ bool broker_subscribe(struct broker *broker, uint64_t number, const struct broke
     if (session.walks > 0)
         broker_queue_pump(broker, &session, 0);
     broker_session_save(broker, &session);
+    if (shares)
+        broker_shares_join(broker, number);
     return true;
 }
 

@@ -63,7 +63,7 @@ static enum broker_outcome refound(struct rig *rig)
     return rig_deliver(rig, 1, false).outcome;
 }
 
-static void a_restored_session_has_its_messages_but_is_not_called_present(void **state)
+static void a_restored_session_is_present_and_has_its_messages(void **state)
 {
     struct rig *rig = *state;
     struct broker_step reader = connecting(2, "reader"), second = publishing(1, "t", "second", 2);
@@ -86,37 +86,56 @@ static void a_restored_session_has_its_messages_but_is_not_called_present(void *
     rig_step(rig, 1, connecting(1, "publisher"));
     rig_step(rig, 1, connecting(2, "reader"));
     rig_step(rig, 1, publishing(1, "t", "third", 2));
-    assert_heard(rig, 1, "1 connected; 2 connected; 2 publish 2 t=second q2 dup; 2 publish 3 t=third q2; 1 pubrec 1; ");
-    rig_step(rig, 1, connecting(3, "publisher"));
-    assert_heard(rig, 1, "1 closed x8e; 3 connected present dropped0; ");
+    /* The former cluster may have sent another message under the identifier 3. */
+    assert_heard(rig, 1,
+                 "1 connected present dropped0; 2 connected present dropped0; 2 pubrel 1; "
+                 "2 publish 2 t=second q2 dup; 2 pubrel 3 x92; 2 publish 3 t=third q2; 1 pubrec 1; ");
 }
 
-static void a_restored_session_is_not_called_present_until_its_client_is_heard(void **state)
+static struct broker_step with_will(uint64_t connection, const char *client, bool retain)
+{
+    struct broker_step step = connecting(connection, client);
+    step.connect.has_will = true;
+    step.message =
+        (struct broker_message){.topic = span_string(client), .payload = span_string("offline"), .retain = retain};
+    return step;
+}
+
+static void a_restore_publishes_only_the_wills_that_are_retained(void **state)
 {
     struct rig *rig = *state;
-    struct broker_step refusal = plain(BROKER_PUBACK, 4, 1), late = connecting(9, "reader");
-    refusal.reason = BROKER_NOT_PASSED;
-    join(rig, 2, connecting(2, "reader"), "t", 2);
+    struct broker_step online = publishing(2, "lamp", "online", 0);
+    online.message.retain = true;
+    join(rig, 2, with_will(2, "lamp", true), NULL, 0);
+    join(rig, 2, with_will(3, "alarm", false), NULL, 0);
+    rig_step(rig, 2, online);
     for (uint32_t node = 1; node <= RIG_NODES; node++)
         rig_end_link(rig, node);
     assert_int_equal(refound(rig), BROKER_DONE);
     rig_open_link(rig, 1);
-    forget(rig);
-    rig_step(rig, 1, connecting(3, "reader"));
-    rig_step(rig, 1, plain(BROKER_DISCONNECT, 3, 0)); /* its front says this and the refusal by itself */
-    late.connect.first_unknown = rig_status(rig).last_connect + 1;
-    rig_step(rig, 1, connecting(4, "reader"));
-    rig_step(rig, 1, refusal);
-    assert_heard(rig, 1, "3 connected; 4 connected; ");
-    rig_step(rig, 1, late);
-    assert_heard(rig, 1, "9 connected xfe behind4; ");
-    struct broker_step next = connecting(5, "reader");
-    next.connect.first_unknown = rig_status(rig).last_connect + 1;
-    rig_step(rig, 1, next);
-    rig_step(rig, 1, publishing(5, "nobody", "x", 2));
-    assert_heard(rig, 1, "4 closed x8e; 5 connected; 5 pubrec 1; ");
-    rig_step(rig, 1, connecting(6, "reader"));
-    assert_heard(rig, 1, "5 closed x8e; 6 connected present dropped0; ");
+    join(rig, 1, connecting(4, "watcher"), "+", 0);
+    rig_wait(rig, 1);
+    assert_heard(rig, 1, "4 publish lamp=offline q0; ");
+}
+
+static void a_client_that_its_node_has_sent_away_has_time_to_return(void **state)
+{
+    struct rig *rig = *state;
+    const char *const clients[] = {"back", "gone"};
+    join(rig, 3, connecting(4, "watcher"), "+", 0);
+    for (uint64_t i = 0; i < 2; i++) {
+        struct broker_step device = with_will(2 + i, clients[i], false), leaving = plain(BROKER_DISCONNECT, 2 + i, 0);
+        device.connect.expiry_s = 0;
+        leaving.disconnect.grace_s = 30;
+        join(rig, 2, device, "news", 1);
+        rig_step(rig, 2, leaving);
+    }
+    rig_wait(rig, 29999);
+    rig_step(rig, 1, connecting(5, "back"));
+    assert_heard(rig, 1, "5 connected; ");
+    assert_heard(rig, 3, "");
+    rig_wait(rig, 60000);
+    assert_heard(rig, 3, "4 publish gone=offline q0; ");
 }
 
 /* A route would take a message with a lower number for one that it already has. */
@@ -177,7 +196,7 @@ static void members_of_a_share_take_turns(void **state)
     assert_heard(rig, 2, "3 publish 2 t=5 q1; ");
 }
 
-static void a_member_that_ends_hands_on_what_another_may_get(void **state)
+static void a_member_that_leaves_hands_on_what_another_may_get(void **state)
 {
     struct rig *rig = *state;
     struct broker_step leaving = connecting(2, "a");
@@ -189,13 +208,30 @@ static void a_member_that_ends_hands_on_what_another_may_get(void **state)
     rig_step(rig, 1, publishing(1, "t", "unsent2", 2));
     join(rig, 3, connecting(3, "b"), "$share/g/t", 2);
     rig_end_link(rig, 2);
-    rig_wait(rig, 59999);
-    assert_heard(rig, 3, "");
     rig_wait(rig, 1);
     assert_heard(rig, 3, "3 publish 1 t=sent1 q1; 3 publish 2 t=unsent2 q2; ");
+    rig_wait(rig, 60000);
+    assert_heard(rig, 3, "");
     assert_int_equal(rig_status(rig).dropped[BROKER_DROP_SESSION_ENDED], 1);
     assert_string_equal(text_take(&rig->log), "mqtt: client 'a' loses what was left in its queue, because its session "
                                               "has expired or was begun anew; messages: 1");
+}
+
+static void the_first_member_that_returns_gets_what_waited_for_the_others(void **state)
+{
+    struct rig *rig = *state;
+    join(rig, 2, connecting(2, "a"), "$share/g/t", 1);
+    join(rig, 2, connecting(3, "b"), "$share/g/t", 1);
+    rig_end_link(rig, 2);
+    for (const char *const *payload = (const char *const[]){"1", "2", "3", "4", NULL}; *payload != NULL; payload++)
+        rig_step(rig, 1, publishing(1, "t", *payload, 1));
+    rig_step(rig, 3, connecting(4, "b"));
+    rig_wait(rig, 1);
+    assert_heard(rig, 3,
+                 "4 connected present dropped0; 4 publish 1 t=2 q1; 4 publish 2 t=4 q1; 4 publish 3 t=1 q1; "
+                 "4 publish 4 t=3 q1; ");
+    rig_step(rig, 1, connecting(5, "a"));
+    assert_null(strstr(text_take(&rig->links[1].heard), "5 publish"));
 }
 
 static void refuse(struct rig *rig, uint64_t connection, uint16_t packet, uint8_t reason)
@@ -909,12 +945,14 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_connect_that_was_held_up_does_not_take_the_session),
         TEST(a_session_keeps_the_bookmark_of_its_last_published_message),
-        TEST(a_restored_session_has_its_messages_but_is_not_called_present),
-        TEST(a_restored_session_is_not_called_present_until_its_client_is_heard),
+        TEST(a_restored_session_is_present_and_has_its_messages),
+        TEST(a_restore_publishes_only_the_wills_that_are_retained),
+        TEST(a_client_that_its_node_has_sent_away_has_time_to_return),
+        TEST(the_first_member_that_returns_gets_what_waited_for_the_others),
         TEST(a_broker_that_has_lost_its_state_counts_above_the_former),
         TEST(a_later_group_counts_above_a_dropped_one_although_the_clocks_were_set_back),
         TEST(members_of_a_share_take_turns),
-        TEST(a_member_that_ends_hands_on_what_another_may_get),
+        TEST(a_member_that_leaves_hands_on_what_another_may_get),
         TEST(what_a_front_does_not_pass_on_goes_to_each_other_member_once),
         TEST(what_is_passed_on_skips_the_members_that_would_drop_it),
         TEST(an_absent_member_without_a_queue_is_passed_over),

@@ -85,7 +85,7 @@ static size_t step_body_size(const struct broker_step *step)
         return CONNECT_HEAD_SIZE + connect->client.size + connect->owner.size + (connect->arrived_us != 0 ? 8 : 0) +
                (connect->has_will ? broker_message_size(&step->message) : 0);
     case BROKER_DISCONNECT:
-        return 5;
+        return step->disconnect.grace_s != 0 ? 9 : 5;
     case BROKER_SUBSCRIBE:
     case BROKER_UNSUBSCRIBE:
         return 8 + step->filters.size;
@@ -126,7 +126,9 @@ bool broker_step_append(struct buffer *steps, const struct broker_step *step)
         connect_put(to, step);
     } else if (step->kind == BROKER_DISCONNECT) {
         *to = flags_of(step->disconnect.drops_will, step->disconnect.sets_expiry, false);
-        wire_put_u32(to + 1, step->disconnect.expiry_s);
+        to = wire_put_u32(to + 1, step->disconnect.expiry_s);
+        if (step->disconnect.grace_s != 0)
+            wire_put_u32(to, step->disconnect.grace_s);
     } else if (step->kind == BROKER_SUBSCRIBE || step->kind == BROKER_UNSUBSCRIBE) {
         wire_put_bytes(wire_put_u32(to, step->identifier), step->filters);
     }
@@ -188,6 +190,7 @@ bool broker_step_read(struct span bytes, struct broker_step *out)
         out->disconnect.drops_will = (flags & 1) != 0;
         out->disconnect.sets_expiry = (flags & 2) != 0;
         out->disconnect.expiry_s = wire_u32(&wire);
+        out->disconnect.grace_s = wire.rest.size == 4 && load_u32(wire.rest.data) != 0 ? wire_u32(&wire) : 0;
     } else if (out->kind == BROKER_SUBSCRIBE || out->kind == BROKER_UNSUBSCRIBE) {
         good = filters_read(&wire, out);
     }

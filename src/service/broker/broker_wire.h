@@ -24,6 +24,12 @@ enum broker_op {
     /* The node's own, after a restore or a promotion. Its argument is the wall time in ns, and a number below
      * BROKER_NUMBER_LIMIT that new messages must be above: a u64 each. */
     BROKER_OP_REFOUND,
+    /* From LEVEL_FLEETS on, for operators. They take and answer what the commands MQTT.* do, and the first two are
+     * reads. */
+    BROKER_OP_SESSIONS,
+    BROKER_OP_SESSION,
+    BROKER_OP_DISCONNECT,
+    BROKER_OP_END,
 };
 #define BROKER_NUMBER_LIMIT (UINT64_C(1) << 62)
 #define BROKER_FROM_NODE (UINT64_C(1) << 63)

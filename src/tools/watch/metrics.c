@@ -126,6 +126,10 @@ static const struct metric {
     {"front_skipped_total", FRONT, PLAIN, "skipped", .help = "Messages with QoS 0 that this node has not passed on"},
     {"front_dropped_total", FRONT_FAMILY, PLAIN, "fronts", "Messages with QoS 1 or 2 that a session has lost", "dropped_", "reason", NULL},
 
+    {"route_moved_total", FAMILY, PLAIN, "routes", "Messages that a route at this node has written to its target", "", "route", "moved"},
+    {"route_dropped_total", FAMILY, PLAIN, "routes", "Messages for which its function has returned nil", "", "route", "dropped"},
+    {"route_dead_total", FAMILY, PLAIN, "routes", "Messages that it has made dead letters", "", "route", "dead"},
+
     {"transactions_open", NODE, PLAIN, "info.tx_open", .help = "Parts of open transactions in this node's groups"},
     {"transactions_open_oldest_seconds", NODE, MS, "info.tx_open_oldest_ms", .help = "Age of the oldest open one"},
     {"transactions_in_doubt", NODE, PLAIN, "info.tx_in_doubt", .help = "Parts that wait for their outcome"},

@@ -16,7 +16,7 @@
 #define LOCKSTEP_ETCD_AUTH_TOKEN_H
 
 #include "access/users.h"
-#include "front/etcd/base64.h"
+#include "proto/http/base64.h"
 #include "service/names/names.h"
 
 enum {

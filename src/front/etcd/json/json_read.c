@@ -4,7 +4,7 @@
 #include <jansson.h>
 
 #include "base/number.h"
-#include "front/etcd/base64.h"
+#include "proto/http/base64.h"
 #include "front/etcd/json/json.h"
 
 enum { WIRE_VARINT = 0, WIRE_SIZED = 2, SIZE_SIZE = 4 };

@@ -4,7 +4,7 @@
 #include "base/escape.h"
 #include "base/number.h"
 #include "base/panic.h"
-#include "front/etcd/base64.h"
+#include "proto/http/base64.h"
 #include "front/etcd/json/json.h"
 
 static void write_bytes(struct json_writer *writer, const void *data, size_t size)

@@ -49,9 +49,6 @@
 #include "service/kv/kv_setting.h"
 
 #define FRONT_REDIS_VERSION "7.2.4"
-#ifndef LOCKSTEP_VERSION
-#define LOCKSTEP_VERSION "0.1.0"
-#endif
 
 enum {
     FRONT_ARGUMENTS_MAX = 1 << 20,

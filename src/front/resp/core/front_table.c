@@ -8,6 +8,7 @@
 #include "front/resp/core/front_internal.h"
 #include "front/resp/memory/front_node_memory.h"
 #include "front/resp/members/membership.h"
+#include "front/resp/fleet/fleet_commands.h"
 #include "front/resp/names/name_commands.h"
 #include "front/resp/sentinel/sentinel.h"
 #include "front/resp/repair/front_repair.h"
@@ -238,6 +239,11 @@ front_control *front_control_of(uint16_t op)
     case OP_NAME_DEL:
     case OP_NAME_LIST:
         return front_name;
+    case OP_MQTT_SESSIONS:
+    case OP_MQTT_SESSION:
+    case OP_MQTT_DISCONNECT:
+    case OP_MQTT_END:
+        return front_fleet;
     case OP_GROUP_WATCH:
         return front_group_watch;
     case OP_GROUP_UNWATCH:

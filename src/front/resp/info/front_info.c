@@ -4,6 +4,7 @@
  * use them, because readers expect the field. What this node cannot know is left out. */
 #include "base/number.h"
 #include "base/time.h"
+#include "base/version.h"
 #include "front/resp/cluster/cluster.h"
 #include "front/resp/consistency/consistency.h"
 #include "front/resp/info/front_copies.h"

@@ -1,6 +1,7 @@
 /* What the node says of itself: ROLE, TIME, LOCKSTEP STATUS (JSON, read by the subcommand `lockstep status`). */
 #include "base/number.h"
 #include "base/time.h"
+#include "base/version.h"
 #include "front/resp/cluster/cluster.h"
 #include "front/resp/info/front_copies.h"
 #include "front/resp/info/front_clock.h"

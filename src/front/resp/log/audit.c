@@ -64,6 +64,8 @@ bool audit_covers(uint16_t op)
     case OP_LOCKSTEP_SCRUB:
     case OP_REPAIR_BEGIN:
     case OP_TX_RESOLVE:
+    case OP_MQTT_DISCONNECT:
+    case OP_MQTT_END:
     case OP_ROUTE_SET:
     case OP_ROUTE_DEL:
     case OP_FLUSHALL:

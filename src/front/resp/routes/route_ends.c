@@ -25,12 +25,21 @@ static void append(struct route_runner *runner, struct span stream, const struct
     uint64_t count;
     size_t head_size;
     bool has_fields = resp_aggregate(load->value, &count, &head_size);
-    route_line_command(&runner->pump, "ROUTE.APPEND", 2 + (has_fields ? count : 2));
+    bool is_bounded = runner->route.length_max.size > 0, has_topic = load->chosen.size > 0;
+    route_line_command(&runner->pump, "ROUTE.APPEND", 2 + (has_fields ? count : 2) + (is_bounded || has_topic ? 2 : 0));
     route_line_word(&runner->pump, stream);
+    if (is_bounded) {
+        route_line_word(&runner->pump, span_string("MAXLEN"));
+        route_line_word(&runner->pump, runner->route.length_max);
+    }
     route_line_word(&runner->pump, span_string("*"));
     if (!has_fields) {
         route_line_word(&runner->pump, span_string("body"));
         route_line_word(&runner->pump, route_load_text(load));
+    }
+    if (has_topic) {
+        route_line_word(&runner->pump, span_string("topic"));
+        route_line_word(&runner->pump, load->chosen);
     }
     for (struct span rest = resp_elements(load->value); rest.size > 0;)
         route_line_word(&runner->pump, resp_content(resp_next(&rest)));

@@ -35,7 +35,8 @@ static const char REFUSED[] = "the MQTT broker has refused it 10 times; it may l
 size_t route_outbox_bytes_max(const struct route_runner *runner)
 {
     size_t most = runner->front->options.broker->step_bytes_max(routes_of(runner->front)->link);
-    return most > runner->route.target.name.size ? most - runner->route.target.name.size : 0;
+    size_t topic = route_chooses_topic(&runner->route) ? ROUTE_TOPIC_SIZE_MAX : runner->route.target.name.size;
+    return most > topic ? most - topic : 0;
 }
 
 /* Bookmarks are stored, so this must never change. They are not compared by size, since a stream that was deleted may
@@ -102,7 +103,16 @@ static void read_outbox(struct route_runner *runner, bool waits)
 
 struct outbox_entry {
     struct span id, body; /* the body has only its size, and no data, if no reply can hold it */
+    struct span chosen;   /* its second value */
 };
+
+/* Empty: it has none that suits the route as that is now. */
+static struct span topic_of(const struct route_runner *runner, const struct outbox_entry *entry)
+{
+    if (!route_chooses_topic(&runner->route))
+        return runner->route.target.name;
+    return route_may_choose(&runner->route, entry->chosen) ? entry->chosen : span_string("");
+}
 
 static bool is_oversized(const struct route_runner *runner, const struct outbox_entry *entry)
 {
@@ -126,6 +136,8 @@ static uint32_t entries_of(struct span reply, struct outbox_entry out[ROUTE_BATC
         struct span fields = resp_elements(resp_next(&entry));
         (void)resp_next(&fields);
         out[count].body = resp_content(resp_next(&fields));
+        (void)resp_next(&fields);
+        out[count].chosen = resp_content(resp_next(&fields));
     }
     return count;
 }
@@ -178,11 +190,13 @@ static void delete_entries(struct route_runner *runner, const struct outbox_entr
             route_line_word(line, entries[i].id);
 }
 
-/* Publishes the entries before the first that is too large, and returns their number. */
+/* Publishes the entries before the first that is too large or has no topic, and returns their number. */
 static uint32_t publish(struct route_runner *runner, const struct outbox_entry *entries, uint32_t count)
 {
     uint32_t done = 0;
-    for (; done < count && entries[done].body.size <= route_outbox_bytes_max(runner); done++) {
+    for (; done < count && entries[done].body.size <= route_outbox_bytes_max(runner) &&
+           topic_of(runner, &entries[done]).size > 0;
+         done++) {
         const struct outbox_entry *entry = &entries[done];
         runner->publisher.unconfirmed++;
         route_mqtt_add(
@@ -191,7 +205,7 @@ static uint32_t publish(struct route_runner *runner, const struct outbox_entry *
                                   .packet = 1,
                                   .connection = runner->publisher.connection,
                                   .bookmark = bookmark_of(entry->id),
-                                  .message = {.topic = runner->route.target.name, .payload = entry->body, .qos = 2}});
+                                  .message = {.topic = topic_of(runner, entry), .payload = entry->body, .qos = 2}});
     }
     return done;
 }
@@ -210,6 +224,8 @@ static bool pass_on(struct route_runner *runner, const struct outbox_entry *entr
         return false;
     } else if (entries->body.size > route_outbox_bytes_max(runner)) {
         make_dead_letter(runner, entries, ROUTE_TOO_LARGE);
+    } else if (topic_of(runner, entries).size == 0) {
+        make_dead_letter(runner, entries, ROUTE_WRONG_TOPIC);
     } else if (entries->body.size >= LARGE_BYTES && progress->tries > PUBLISH_TRIES) {
         make_dead_letter(runner, entries, REFUSED);
     } else {
@@ -288,7 +304,7 @@ static uint32_t measured_entry_of(struct span reply, struct outbox_entry *out)
 {
     struct span words = resp_elements(reply);
     int64_t size = 0;
-    out->id = resp_content(resp_next(&words));
+    *out = (struct outbox_entry){.id = resp_content(resp_next(&words))};
     if (!number_parse_i64(resp_content(resp_next(&words)), &size))
         return 0;
     out->body = (struct span){.size = size > 0 ? (size_t)size : 1};

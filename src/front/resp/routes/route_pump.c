@@ -26,6 +26,8 @@ enum {
 static const char TOO_MANY_HOPS[] = "it has passed 16 routes, which is the hop limit; do the routes form a cycle?";
 static const char UNSUITABLE[] = "the function must return a string, a number or nil, or for a stream a list of names "
                                  "and values";
+static const char NO_CHOICE[] =
+    "the target is a filter, so the function must return {'topic', TOPIC, 'body', BODY} or nil";
 static const char OVER_REQUEST[] = "OOM nothing was executed: this node has memory for requests";
 static const char OVER_BUDGET[] = "-ERR the script went over its";
 
@@ -196,23 +198,44 @@ static bool is_sound(const struct route_load *load)
     return load->cause.size == 0 && !is_nil(load->value);
 }
 
-static void take_value(struct route_load *load, struct span value, bool takes_fields)
+static void take_choice(const struct route *route, struct route_load *load)
+{
+    struct span rest = resp_elements(load->value), body = {0};
+    for (int pairs = 0; pairs < 2; pairs++) {
+        struct span name = resp_content(resp_next(&rest)), value = resp_next(&rest);
+        if (span_equal(name, span_string("topic")))
+            load->chosen = resp_content(value);
+        else if (span_equal(name, span_string("body")))
+            body = value;
+    }
+    if (rest.size > 0 || !is_word(body))
+        blame(load, span_string(NO_CHOICE), true);
+    else if (!route_may_choose(route, load->chosen))
+        blame(load, span_string(ROUTE_WRONG_TOPIC), true);
+    else
+        load->value = body;
+}
+
+static void take_value(const struct route *route, struct route_load *load, struct span value)
 {
     load->value = value;
     if (route_is_error(value))
         blame_for_error(load, value);
-    else if (!is_nil(value) && !is_word(value) && !(takes_fields && are_fields(value)))
+    else if (!is_nil(value) && route_chooses_topic(route))
+        take_choice(route, load);
+    else if (!is_nil(value) && !is_word(value) && !(route_ends[route->target.kind].takes_fields && are_fields(value)))
         blame(load, span_string(UNSUITABLE), true);
 }
 
 /* More than one command can carry would end the pump's connection, and cost the whole batch an attempt. */
 static bool fits_target(const struct route_runner *runner, const struct route_load *load)
 {
-    enum { WORDS_BEFORE_FIELDS = 3 };
+    enum { WORDS_BEFORE_FIELDS = 3, WORDS_OF_BOUND = 2 };
     const struct route_kind_of_end *target = &route_ends[runner->route.target.kind];
     uint64_t count;
     size_t head_size;
-    if (resp_aggregate(load->value, &count, &head_size) && count > FRONT_ARGUMENTS_MAX - WORDS_BEFORE_FIELDS)
+    if (resp_aggregate(load->value, &count, &head_size) &&
+        count + (runner->route.length_max.size > 0 ? WORDS_OF_BOUND : 0) > FRONT_ARGUMENTS_MAX - WORDS_BEFORE_FIELDS)
         return false;
     return target->bytes_max != NULL ? route_load_text(load).size <= target->bytes_max(runner)
                                      : load->value.size <= FRONT_VALUE_BYTES_MAX;
@@ -220,11 +243,10 @@ static bool fits_target(const struct route_runner *runner, const struct route_lo
 
 static void end_slice(struct route_runner *runner)
 {
-    const struct route_kind_of_end *target = &route_ends[runner->route.target.kind];
     struct span replies = buffer_span(&runner->converted);
     for (struct route_load *load = runner->loads + runner->first; load < runner->loads + runner->slice_end; load++) {
         if (load->cause.size == 0 && runner->route.function.size > 0)
-            take_value(load, resp_next(&replies), target->takes_fields);
+            take_value(&runner->route, load, resp_next(&replies));
         if (is_sound(load) && !fits_target(runner, load))
             blame(load, span_string(ROUTE_TOO_LARGE), true);
     }
@@ -284,7 +306,7 @@ static void settle(struct route_runner *runner, const struct route_load *load)
     route_line_word(line, runner->queue);
     route_line_word(line, load->receipt);
     if (is_sound(load)) {
-        runner->grows |= load->value.size > load->topic.size + load->body.size + RESP_BYTES;
+        runner->grows |= load->value.size + load->chosen.size > load->topic.size + load->body.size + RESP_BYTES;
         route_ends[runner->route.target.kind].put(runner, load);
     }
     if (!fails)
@@ -350,11 +372,23 @@ static bool tries_again(struct route_runner *runner, struct span error)
     return true;
 }
 
+static void count_done(struct route_runner *runner)
+{
+    for (uint32_t i = runner->first; i < runner->first + runner->width; i++) {
+        const struct route_load *load = &runner->loads[i];
+        runner->moved += is_sound(load);
+        runner->dropped += load->cause.size == 0 && !is_sound(load);
+        runner->dead += load->is_dead;
+    }
+}
+
 static void hear_outcome(struct route_runner *runner)
 {
     struct span replies = buffer_span(&runner->outcome), error = {0};
     while (replies.size > 0 && !route_is_error(error))
         error = resp_next(&replies);
+    if (!route_is_error(error))
+        count_done(runner);
     if (!tries_again(runner, route_is_error(error) ? error : (struct span){0}))
         runner->first += runner->width;
     runner->stage = STAGE_LOADED;

@@ -44,15 +44,18 @@ struct span route_error_text(struct span error);
 enum { ROUTE_BATCH_MAX = 64 };
 #define ROUTE_TOO_LARGE "it is larger than the target takes" /* the cause of a dead letter */
 
+#define ROUTE_WRONG_TOPIC "its topic has a wildcard, is over 1024 bytes, or does not match the route's target"
+
 /* A message that was taken. */
 struct route_load {
     struct span receipt;
     uint64_t hops;
     struct span topic; /* of a message from MQTT */
     struct span body;
-    struct span value; /* in RESP2: what the function has made of it; empty without one */
-    struct span cause; /* why it is given back; empty: it is not */
-    bool is_dead;      /* no further attempt would help */
+    struct span value;  /* in RESP2: what the function has made of it; empty without one */
+    struct span chosen; /* the topic that the function has chosen; `value` is then the body that it has given */
+    struct span cause;  /* why it is given back; empty: it is not */
+    bool is_dead;       /* no further attempt would help */
 };
 
 /* What the target is to get, unless that is a list of fields. */
@@ -140,6 +143,7 @@ struct route_runner {
     struct route_publisher publisher;
     struct route_progress progress;
     struct route_trouble trouble;
+    uint64_t moved, dropped, dead; /* messages, in transactions that it has seen succeed */
 
     uint8_t bytes[]; /* the names of the inbox and the outbox, which end in the route's, and the record */
 };

@@ -1,7 +1,8 @@
-/* Telling the operator of routes that stand still (routes.h).
+/* Telling the operator what routes have moved, and which stand still (routes.h).
  *
  * A route repeats whatever has failed about once a second. So a trouble lasts as long as it is noted again, and nothing
  * has to tell that it is over. */
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "base/time.h"
@@ -37,11 +38,24 @@ static void print_trouble(struct buffer *out, size_t begin, struct span name, co
     front_print(out, "}");
 }
 
+static void print_counts(const struct front *front, struct buffer *out)
+{
+    front_print(out, ",\"routes\":{");
+    for (const struct route_runner *runner = routes_of(front)->runners; runner != NULL; runner = runner->next) {
+        struct span name = runner->route.name; /* readers of JSON take no key with a zero byte */
+        front_print_json(out, span_of(name.data, strnlen((const char *)name.data, name.size)));
+        front_print(out, ":{\"moved\":%" PRIu64 ",\"dropped\":%" PRIu64 ",\"dead\":%" PRIu64 "}%s", runner->moved,
+                    runner->dropped, runner->dead, runner->next != NULL ? "," : "");
+    }
+    front_print(out, "}");
+}
+
 void routes_print_status(const struct front *front, struct buffer *out)
 {
     const struct kv *rules = node_topics(front->node);
     if (kv_routes_version(rules) == 0)
         return;
+    print_counts(front, out);
     front_print(out, ",\"troubled_routes\":[");
     size_t begin = out->size;
     for (const struct route_runner *runner = routes_of(front)->runners; runner != NULL; runner = runner->next) {

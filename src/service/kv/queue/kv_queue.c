@@ -192,6 +192,14 @@ struct items_cursor kv_queue_walk(const struct items *row, uint64_t *count)
     return items_from(row, begin);
 }
 
+struct items_cursor kv_queue_walk_lane(const struct items *row, enum queue_lane lane, uint64_t skipped, uint64_t *count)
+{
+    uint64_t begin = rank_from(row, time_key(first_run_of(lane), 0));
+    uint64_t end = rank_from(row, time_key(first_run_of(lane) + RUNS_A_LANE, 0));
+    *count = end - begin > skipped ? end - begin - skipped : 0;
+    return items_from(row, end - *count);
+}
+
 bool kv_queue_next(const struct items *row, struct items_cursor *cursor, struct queue_message *out)
 {
     struct item place;

@@ -80,6 +80,9 @@ struct queue_tally kv_queue_tally(const struct items *row, enum queue_lane lane,
 
 /* A walk over all messages, with their number. */
 struct items_cursor kv_queue_walk(const struct items *row, uint64_t *count);
+/* The same over one lane, in the order of the row, behind the first `skipped`. It ends after `count` messages. */
+struct items_cursor kv_queue_walk_lane(const struct items *row, enum queue_lane lane, uint64_t skipped,
+                                       uint64_t *count);
 bool kv_queue_next(const struct items *row, struct items_cursor *cursor, struct queue_message *out);
 
 #endif

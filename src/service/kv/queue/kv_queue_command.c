@@ -41,6 +41,8 @@ enum option {
     OPTION_LEASE,
     OPTION_WAIT,
     OPTION_MAXSIZE,
+    OPTION_SKIP,
+    OPTION_LIMIT,
     OPTION_CAUSE, /* those before it are numbers */
     OPTION_ANEW,
     OPTION_REJECT,
@@ -71,6 +73,8 @@ static const char *read_option(struct kv_call *call, enum option option, struct 
         [OPTION_LEASE] = {1, YEAR_MS, "ERR LEASE is in milliseconds, from 1 to 31536000000 (a year)"},
         [OPTION_WAIT] = {0, YEAR_MS, "ERR WAIT is in milliseconds, up to 31536000000 (a year), or 0 for no limit"},
         [OPTION_MAXSIZE] = {0, INT64_MAX, "ERR MAXSIZE is a number of bytes from 0 to 2^63 - 1"},
+        [OPTION_SKIP] = {0, INT64_MAX, "ERR SKIP is a number of messages from 0 to 2^63 - 1"},
+        [OPTION_LIMIT] = {1, 1000, "ERR COUNT is a number of messages from 1 to 1000"},
     };
     out->rejects |= option == OPTION_REJECT;
     out->anew |= option == OPTION_ANEW;
@@ -95,11 +99,13 @@ static const char *read_option(struct kv_call *call, enum option option, struct 
 static const char *read_options(struct kv_call *call, unsigned allowed, struct options *out)
 {
     static const char *const names[OPTION_COUNT] = {"PRIORITY", "DELAY",  "ATTEMPTS", "HOPS",    "SERIAL",
-                                                    "AFTER",    "LEASE",  "WAIT",     "MAXSIZE", "CAUSE",
+                                                    "AFTER",    "LEASE",  "WAIT",     "MAXSIZE", "SKIP", "COUNT", "CAUSE",
                                                     "ANEW",     "REJECT", "DEAD"};
     const char *error = NULL;
-    *out = (struct options){
-        .numbers = {[OPTION_ATTEMPTS] = USUAL_ATTEMPTS, [OPTION_LEASE] = USUAL_LEASE_MS, [OPTION_MAXSIZE] = INT64_MAX}};
+    *out = (struct options){.numbers = {[OPTION_ATTEMPTS] = USUAL_ATTEMPTS,
+                                        [OPTION_LEASE] = USUAL_LEASE_MS,
+                                        [OPTION_MAXSIZE] = INT64_MAX,
+                                        [OPTION_LIMIT] = 10}};
     while (error == NULL && kv_call_more(call)) {
         unsigned option = kv_argument_place(kv_call_next(call), names, OPTION_COUNT);
         error = (allowed >> option & 1) != 0 ? read_option(call, (enum option)option, out) : KV_ERROR_SYNTAX;
@@ -176,11 +182,10 @@ static bool has_room_to_move(struct kv_call *call, const struct queue_message *m
     return kv_call_room(call, 2 * (uint64_t)(message->body.size + message->cause.size));
 }
 
-static void answer_message(struct kv_call *call, const struct queue_message *message)
+static void answer_message(struct kv_call *call, struct span first, const struct queue_message *message)
 {
-    char receipt[RECEIPT_SIZE];
     kv_call_array(call, 6);
-    kv_call_bulk(call, receipt_of(message, receipt));
+    kv_call_bulk(call, first);
     kv_call_bulk(call, message->body);
     kv_call_count(call, (int64_t)message->id);
     kv_call_count(call, message->attempts);
@@ -206,7 +211,8 @@ static void lease_out(struct kv_call *call, struct kv_value *queue, const struct
         taken.lane = LANE_DEAD;
     if (!kv_meter_allows_scattered(call, queue->spot.entry, PLACES_TO_TAKE) || !has_room_to_move(call, &taken))
         return;
-    answer_message(call, &taken);
+    char receipt[RECEIPT_SIZE];
+    answer_message(call, receipt_of(&taken, receipt), &taken);
     if (!kv_answer_fits(call))
         return;
     if (!taken.was_dead)
@@ -228,6 +234,29 @@ static void reject(struct kv_call *call, struct kv_value *queue, const struct qu
     kv_queue_replace(kv_value_edit(queue), found, dead);
     kv_value_done(queue, "queue.nack");
     kv_call_null_array(call);
+}
+
+void kv_queue_peek(struct kv_call *call)
+{
+    struct span key = kv_call_next(call);
+    struct options options;
+    struct kv_value queue;
+    struct queue_message message;
+    uint64_t count;
+    if (kv_call_failed(call, read_options(call, WITH(DEAD) | WITH(SKIP) | WITH(LIMIT), &options)) ||
+        !kv_value_find(call, key, TYPE_QUEUE, &queue))
+        return;
+    struct items_cursor cursor = kv_queue_walk_lane(&queue.items, options.lane, (uint64_t)options.numbers[OPTION_SKIP],
+                                                    &count);
+    count = count < (uint64_t)options.numbers[OPTION_LIMIT] ? count : (uint64_t)options.numbers[OPTION_LIMIT];
+    kv_work(call->kv, count);
+    kv_call_array(call, count);
+    for (; count > 0 && kv_answer_fits(call) && kv_queue_next(&queue.items, &cursor, &message); count--) {
+        bool is_ready = message.ready_ms <= call->time_ms;
+        if (is_ready && message.leased && !message.was_dead)
+            message.cause = span_string(LEASE_ENDED);
+        answer_message(call, span_string(is_ready ? "ready" : message.leased ? "leased" : "delayed"), &message);
+    }
 }
 
 /* GET, POLL and NOTIFY. */

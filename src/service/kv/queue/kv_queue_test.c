@@ -551,6 +551,26 @@ static void test_a_message_that_is_too_large_can_be_left_or_rejected(void **stat
     kv_test_free(t);
 }
 
+static void test_messages_are_shown_without_being_taken(void **state)
+{
+    (void)state;
+    struct kv_test *t = kv_test_start();
+    expect(t, "QUEUE.PEEK q", "*0|");
+    expect(t, "QUEUE.PUT q a", ":1|");
+    expect(t, "QUEUE.PUT q b DELAY 5000", ":2|");
+    expect(t, "QUEUE.PUT q c PRIORITY 1", ":3|");
+    expect(t, "QUEUE.PUT q d DEAD CAUSE bad", ":4|");
+    assert_non_null(strstr(run(t, "QUEUE.POLL q"), "|c|"));
+    expect_head(run(t, "QUEUE.PEEK q"), "*3|*6|$6|leased|$1|c|:3|:1|");
+    expect_head(run(t, "QUEUE.PEEK q SKIP 1 COUNT 1"), "*1|*6|$5|ready|$1|a|:1|:0|");
+    expect_head(run(t, "QUEUE.PEEK q SKIP 2"), "*1|*6|$7|delayed|$1|b|");
+    expect(t, "QUEUE.PEEK q SKIP 3", "*0|");
+    expect(t, "QUEUE.PEEK q DEAD", "*1|*6|$5|ready|$1|d|:4|:0|$3|bad|:0|");
+    expect_head(run(t, "QUEUE.PEEK q COUNT 1001"), "-ERR COUNT");
+    assert_non_null(strstr(run(t, "QUEUE.POLL q"), "|a|:1|:1|"));
+    kv_test_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -562,6 +582,7 @@ int main(void)
         cmocka_unit_test(test_a_queue_is_a_key),
         cmocka_unit_test(test_a_receipt_of_a_former_cluster_fits_no_message_of_the_new_one),
         cmocka_unit_test(test_a_dead_letter_can_be_put),
+        cmocka_unit_test(test_messages_are_shown_without_being_taken),
         cmocka_unit_test(test_a_message_that_is_too_large_can_be_left_or_rejected),
         cmocka_unit_test(test_bad_input_changes_nothing),
         cmocka_unit_test(test_restore_checks_each_field),

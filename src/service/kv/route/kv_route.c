@@ -8,12 +8,12 @@
 #include "service/kv/stream/kv_stream_call.h"
 #include "service/topic/kv_topics.h"
 
-enum { RECORD_HEAD_SIZE = 3, RECORD_SIZE_MAX = RECORD_HEAD_SIZE + 3 * (ARGUMENT_HEADER_SIZE + ROUTE_WORD_SIZE_MAX) };
+enum { RECORD_HEAD_SIZE = 3, RECORD_SIZE_MAX = RECORD_HEAD_SIZE + 4 * (ARGUMENT_HEADER_SIZE + ROUTE_WORD_SIZE_MAX) };
 
 static const char ROUTES[] = "routes";
 static const char *const KINDS[ROUTE_KIND_COUNT] = {"queue", "channel", "stream", "mqtt"};
 static const char USAGE[] = "ERR syntax error; it is ROUTE.SET name FROM QUEUE|CHANNEL|MQTT source TO "
-                            "QUEUE|STREAM|CHANNEL|MQTT target [CONVERT function]";
+                            "QUEUE|STREAM|CHANNEL|MQTT target [MAXLEN n] [CONVERT function]";
 
 struct route route_of(struct span name, struct span record)
 {
@@ -26,7 +26,24 @@ struct route route_of(struct span name, struct span record)
     (void)argument_next(&rest, &route.source.name);
     (void)argument_next(&rest, &route.target.name);
     (void)argument_next(&rest, &route.function);
+    (void)argument_next(&rest, &route.length_max);
     return route;
+}
+
+bool route_chooses_topic(const struct route *route)
+{
+    return route->target.kind == ROUTE_MQTT && !mqtt_is_topic(route->target.name);
+}
+
+bool route_may_choose(const struct route *route, struct span topic)
+{
+    return topic.size <= ROUTE_TOPIC_SIZE_MAX && mqtt_is_string(topic) && mqtt_is_topic(topic) &&
+           mqtt_filter_matches(route->target.name, topic);
+}
+
+static bool has_level_of_results(const struct kv *kv)
+{
+    return kv->level == 0 || kv->level >= LEVEL_ROUTE_RESULTS;
 }
 
 uint64_t kv_routes_version(const struct kv *kv)
@@ -78,7 +95,7 @@ static bool leads_to(const struct route *one, const struct route *next)
     if (one->target.kind == ROUTE_QUEUE && next->source.kind != ROUTE_QUEUE)
         return is_inbox(one->target.name, next);
     if (one->target.kind == ROUTE_MQTT && next->source.kind == ROUTE_MQTT)
-        return mqtt_filter_matches(next->source.name, one->target.name);
+        return next->source.name.data[0] != '$' && mqtt_filters_overlap(next->source.name, one->target.name);
     return one->target.kind == next->source.kind && span_equal(one->target.name, next->source.name);
 }
 
@@ -130,7 +147,7 @@ static bool word_suits(struct span word)
     return word.size > 0 && word.size <= ROUTE_WORD_SIZE_MAX;
 }
 
-static const char *check_ends(const struct route *route)
+static const char *check_ends(const struct kv *kv, const struct route *route)
 {
     struct span filter = route->source.name, topic = route->target.name, group, inner;
     if (route->source.kind == ROUTE_CHANNEL &&
@@ -145,8 +162,15 @@ static const char *check_ends(const struct route *route)
     if (route->source.kind == ROUTE_MQTT &&
         (!mqtt_is_string(filter) || !mqtt_is_filter(filter) || mqtt_filter_is_shared(filter, &group, &inner)))
         return "ERR the source must be an MQTT topic filter that is not shared, such as sensors/+/temperature";
-    if (route->target.kind == ROUTE_MQTT && (!mqtt_is_string(topic) || !mqtt_is_topic(topic) || topic.data[0] == '$'))
-        return "ERR the target must be an MQTT topic that has no wildcard and does not begin with $";
+    bool may_choose = route->function.size > 0 && has_level_of_results(kv);
+    if (route->target.kind == ROUTE_MQTT && (!mqtt_is_string(topic) || topic.data[0] == '$' ||
+                                             !(may_choose ? mqtt_is_filter(topic) : mqtt_is_topic(topic))))
+        return has_level_of_results(kv)
+                   ? "ERR the target must be an MQTT topic that has no wildcard and does not begin with $; with CONVERT it may be a filter, within which the function chooses"
+                   : "ERR the target must be an MQTT topic that has no wildcard and does not begin with $";
+    int64_t length;
+    if (route->length_max.data != NULL && (!to_stream || !number_parse_i64(route->length_max, &length) || length < 1))
+        return "ERR MAXLEN is for a target stream, and is a number of entries from 1 to 2^63 - 1";
     return NULL;
 }
 
@@ -156,24 +180,29 @@ static const char *read_route(struct kv_call *call, struct route *out)
     if (!read_end(call, "FROM", &out->source) || !read_end(call, "TO", &out->target) ||
         out->source.kind == ROUTE_STREAM)
         return USAGE;
-    bool converts = kv_call_more(call);
-    if (converts && (kv_call_left(call) != 2 || !kv_argument_is(kv_call_next(call), "CONVERT")))
-        return USAGE;
-    out->function = kv_call_next(call);
+    while (kv_call_more(call)) {
+        struct span option = kv_call_next(call);
+        struct span *value = kv_argument_is(option, "CONVERT")                                    ? &out->function
+                             : kv_argument_is(option, "MAXLEN") && has_level_of_results(call->kv) ? &out->length_max
+                                                                                                  : NULL;
+        if (value == NULL || value->data != NULL || !kv_call_more(call))
+            return USAGE;
+        *value = kv_call_next(call);
+    }
     bool suits = word_suits(out->name) && word_suits(out->source.name) && word_suits(out->target.name) &&
-                 (!converts || word_suits(out->function));
-    return suits ? check_ends(out)
+                 (out->function.data == NULL || word_suits(out->function));
+    return suits ? check_ends(call->kv, out)
                  : "ERR the name, the source, the target and the function of a route have 1 to 256 bytes each";
 }
 
 static struct span record_of(const struct route *route, uint8_t out[RECORD_SIZE_MAX])
 {
-    const struct span words[] = {route->source.name, route->target.name, route->function};
+    const struct span words[] = {route->source.name, route->target.name, route->function, route->length_max};
     uint8_t *at = out;
     *at++ = (uint8_t)route->db;
     *at++ = (uint8_t)route->source.kind;
     *at++ = (uint8_t)route->target.kind;
-    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
+    for (size_t i = 0; i < (route->length_max.size > 0 ? 4 : 3); i++) {
         store_u32(at, (uint32_t)words[i].size);
         if (words[i].size > 0)
             memcpy(at + ARGUMENT_HEADER_SIZE, words[i].data, words[i].size);
@@ -210,13 +239,18 @@ void kv_route_list(struct kv_call *call)
             {"source", route.source.name}, {"to", span_string(KINDS[route.target.kind])},
             {"target", route.target.name}, {"convert", route.function},
         };
-        (void)reply_map(call->reply, sizeof fields / sizeof fields[0] + 1);
+        (void)reply_map(call->reply, sizeof fields / sizeof fields[0] + 1 + (route.length_max.size > 0));
         for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
             kv_call_bulk(call, span_string(fields[i].name));
             kv_call_bulk(call, fields[i].text);
         }
         kv_call_bulk(call, span_string("db"));
         kv_call_count(call, route.db);
+        int64_t length;
+        if (number_parse_i64(route.length_max, &length)) {
+            kv_call_bulk(call, span_string("maxlen"));
+            kv_call_count(call, length);
+        }
     }
 }
 
@@ -252,7 +286,12 @@ void kv_route_append(struct kv_call *call)
 {
     struct kv_call ahead = *call;
     (void)kv_call_next(&ahead);
-    if (!kv_call_failed(call, kv_argument_is(kv_call_next(&ahead), "*") ? NULL : KV_ERROR_SYNTAX))
+    struct span id = kv_call_next(&ahead);
+    if (kv_argument_is(id, "MAXLEN") && has_level_of_results(call->kv)) {
+        (void)kv_call_next(&ahead);
+        id = kv_call_next(&ahead);
+    }
+    if (!kv_call_failed(call, kv_argument_is(id, "*") ? NULL : KV_ERROR_SYNTAX))
         kv_xadd(call);
 }
 
@@ -278,6 +317,5 @@ void kv_route_next(struct kv_call *call)
 
 bool kv_route_moves(const struct kv_call *call)
 {
-    return (call->command->flags & KV_FLAG_MOVES) != 0 &&
-           (call->kv->level == 0 || call->kv->level >= LEVEL_ROUTE_RESULTS);
+    return (call->command->flags & KV_FLAG_MOVES) != 0 && has_level_of_results(call->kv);
 }

@@ -2,7 +2,8 @@
  * front/resp/routes/ moves the messages. One own row:
  *
  *     routes   name; u8 database, u8 kind of the source, u8 kind of the target, then as arguments the source, the
- *              target and the function, which may be empty */
+ *              target and the function, which may be empty; from LEVEL_ROUTE_RESULTS on perhaps also the digits of
+ *              MAXLEN */
 #ifndef LOCKSTEP_SERVICE_KV_ROUTE_H
 #define LOCKSTEP_SERVICE_KV_ROUTE_H
 
@@ -36,7 +37,13 @@ struct route {
     uint32_t db;
     struct route_end source, target;
     struct span function;
+    struct span length_max; /* of a target stream, in digits; empty: it has no bound */
 };
+
+/* Its target is a filter of MQTT, within which its function chooses each message's topic. */
+bool route_chooses_topic(const struct route *route);
+enum { ROUTE_TOPIC_SIZE_MAX = 1024 };
+bool route_may_choose(const struct route *route, struct span topic);
 
 /* Its spans lie in those two. */
 struct route route_of(struct span name, struct span record);

@@ -37,6 +37,12 @@ static void test_bad_routes_are_refused(void **state)
     expect_error(t, "ROUTE.SET r FROM MQTT a/#/b TO QUEUE b", "topic filter");
     expect_error(t, "ROUTE.SET r FROM MQTT $share/g/a TO QUEUE b", "not shared");
     expect_error(t, "ROUTE.SET r FROM QUEUE a TO MQTT a/+", "no wildcard");
+    expect_error(t, "ROUTE.SET r FROM QUEUE a TO MQTT a/#/b CONVERT f", "may be a filter");
+    expect_error(t, "ROUTE.SET r FROM MQTT a/+/c TO MQTT +/b/# CONVERT f", "cycle");
+    expect_error(t, "ROUTE.SET r FROM MQTT a/# TO MQTT + CONVERT f", "cycle");
+    expect_error(t, "ROUTE.SET r FROM QUEUE a TO QUEUE b MAXLEN 5", "for a target stream");
+    expect_error(t, "ROUTE.SET r FROM QUEUE a TO STREAM b MAXLEN 0", "from 1");
+    expect_error(t, "ROUTE.SET r FROM QUEUE a TO STREAM b MAXLEN 1 MAXLEN 2", "syntax error");
     expect_error(t, "ROUTE.SET r FROM QUEUE a TO MQTT $SYS/a", "no wildcard");
     expect_error(t, "ROUTE.SET r FROM MQTT a TO STREAM route-out:other", "belong to routes");
     expect_error(t, "ROUTE.SET r FROM MQTT a TO QUEUE route-out:other", "belong to routes");

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "front/etcd/base64.h"
+#include "proto/http/base64.h"
 
 static void line_breaks_are_passed_over(void **state)
 {

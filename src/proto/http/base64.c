@@ -1,5 +1,5 @@
 /* Base64 (base64.h), by libsodium. */
-#include "front/etcd/base64.h"
+#include "proto/http/base64.h"
 
 #include <sodium/utils.h>
 

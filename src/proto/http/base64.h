@@ -1,6 +1,6 @@
-/* Base64 (RFC 4648), in which JSON carries bytes and a token is written. */
-#ifndef LOCKSTEP_ETCD_BASE64_H
-#define LOCKSTEP_ETCD_BASE64_H
+/* Base64 (RFC 4648), in which JSON and the headers of HTTP carry bytes. */
+#ifndef LOCKSTEP_PROTO_HTTP_BASE64_H
+#define LOCKSTEP_PROTO_HTTP_BASE64_H
 
 #include "base/bytes.h"
 
