@@ -36,7 +36,7 @@ static void take_output(struct mqtt_connection *connection)
     struct buffer all = {.heap = connection->output.heap};
     for (struct span piece; (piece = kind->output(connection)).size > 0; kind->output_sent(connection, piece.size))
         invariant(buffer_append(&all, piece.data, piece.size), "the fuzzer has memory");
-    for (struct span rest = buffer_span(&all); rest.size > 0;) {
+    for (struct span rest = buffer_span(&all); rest.size > 0 && connection->websocket == NULL;) {
         struct mqtt_packet packet;
         size_t size = (size_t)mqtt_packet_size(rest);
         const uint8_t *bytes = span_take(&rest, size);

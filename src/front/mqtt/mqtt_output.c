@@ -189,6 +189,7 @@ static const char *why_closed(uint8_t reason)
 {
     return reason == BROKER_TAKEN_OVER       ? "another connection has taken over the session of this client identifier"
            : reason == BROKER_QUOTA_EXCEEDED ? "the memory of the group mqtt is full; try again later"
+           : reason == BROKER_PROTOCOL_ERROR ? "the client has acknowledged a message by the wrong type of packet"
            : reason == BROKER_BY_OPERATOR    ? "an operator has closed this connection"
                                              : "the broker has ended this connection";
 }

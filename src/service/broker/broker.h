@@ -42,6 +42,7 @@ enum broker_reason {
     BROKER_NO_SUBSCRIBERS = 0x10,
     BROKER_NO_SUBSCRIPTION = 0x11,
     BROKER_FAILURE = 0x80, /* this and all above are failures */
+    BROKER_PROTOCOL_ERROR = 0x82,
     BROKER_TAKEN_OVER = 0x8e,
     BROKER_FILTER_INVALID = 0x8f,
     BROKER_TOPIC_INVALID = 0x90,

@@ -405,6 +405,13 @@ static void do_acknowledge(struct model *model, struct client *client)
     uint8_t kind = below(model, 8) == 0 ? (uint8_t)(BROKER_PUBACK + below(model, 3)) : right;
     bool refuses = kind != BROKER_PUBCOMP && below(model, 12) == 0;
     step(model, client, (struct broker_step){.kind = kind, .packet = copy->packet, .reason = refuses ? 0x95 : 0});
+    bool fits = kind == right || (kind == BROKER_PUBREC && copy->message.qos == 2);
+    if (copy->sent && !refuses && !fits && model->rig.delivery.level == 0) {
+        tell(model, client, (struct broker_event){.kind = BROKER_CLOSED, .reason = BROKER_PROTOCOL_ERROR});
+        end_connection(model, client);
+        settle(model, client);
+        return;
+    }
     if (kind == BROKER_PUBREC && !refuses) {
         bool known = copy->sent && copy->message.qos == 2;
         tell(model, client,

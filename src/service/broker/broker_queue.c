@@ -408,7 +408,12 @@ void broker_queue_acknowledge(struct broker *broker, uint64_t number, const stru
     struct found found;
     bool refuses = step->kind != BROKER_PUBCOMP && step->reason >= BROKER_FAILURE;
     broker_session_load(broker, number, &session);
-    bool known = entry_with(broker, &session, step->packet, &found) && is_awaited(broker, &found.entry, step);
+    bool exists = entry_with(broker, &session, step->packet, &found);
+    bool known = exists && is_awaited(broker, &found.entry, step);
+    if (exists && !known && !refuses && found.place >= session.doubted_end && broker_speaks(broker, LEVEL_FLEETS)) {
+        broker_close(broker, number, BROKER_PROTOCOL_ERROR);
+        return;
+    }
     if (step->kind == BROKER_PUBREC && !refuses) {
         tell_release(broker, &session, step->packet, known ? BROKER_SUCCESS : BROKER_PACKET_UNKNOWN);
         if (known)
