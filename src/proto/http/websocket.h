@@ -1,4 +1,7 @@
-/* The server's side of WebSocket (RFC 6455), for a protocol that is a stream of bytes. It has no extensions. */
+/* The server's side of WebSocket (RFC 6455), for a protocol that is a stream of bytes. It has no extensions.
+ *
+ * Frames are read here, and not by wslay, whose reader takes a buffer of 4 KiB for each connection from malloc. A node
+ * has up to 100,000 connections, and must count their memory. */
 #ifndef LOCKSTEP_PROTO_HTTP_WEBSOCKET_H
 #define LOCKSTEP_PROTO_HTTP_WEBSOCKET_H
 
