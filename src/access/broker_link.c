@@ -405,6 +405,14 @@ size_t broker_link_step_bytes_max(const struct broker_link *link)
     return most < BROKER_STEP_BYTES_MAX ? (size_t)most : BROKER_STEP_BYTES_MAX;
 }
 
+uint32_t broker_link_level(const struct broker_link *link)
+{
+    struct node_group_status status;
+    bool known = node_group_status(link->access.node, link->group.number, &status) ||
+                 node_group_status(link->access.node, 0, &status);
+    return known ? status.level : LEVEL_OLDEST;
+}
+
 bool broker_link_status(struct broker_link *link, struct broker_status *out)
 {
     struct buffer reply = {.heap = link->access.heap};

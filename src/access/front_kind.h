@@ -111,6 +111,8 @@ struct front_kind {
     const char *group, *service; /* the group that it creates, and what that must run (service_group.h); may be NULL */
     /* The option that opens its port, without which the front does not run; and the one for the host of its ports. */
     struct front_option port, host;
+    /* For protected mode. NULL: as users_demand_login. */
+    bool (*demands_login)(const struct users *users);
     bool lists_nodes; /* it tells clients where the other nodes serve them, so the nodes tell each other their hosts */
     struct front_tls_port tls;
     struct front_option proxies; /* lists those whose connections begin with the PROXY protocol; may be all zeros */

@@ -5,6 +5,7 @@
 
 #include "admin/table.h"
 #include "base/escape.h"
+#include "service/broker/broker.h"
 #include "tools/cli.h"
 #include "tools/moving/moving.h"
 #include "tools/moving/remote.h"
@@ -104,7 +105,8 @@ struct walk {
 
 static bool is_chosen(const struct wish *wish, const struct resp_value *fields)
 {
-    return (wish->match == NULL || fnmatch(wish->match, fields[CLIENT].text, 0) == 0) &&
+    return fields[CLIENT].text != NULL && memchr(fields[CLIENT].text, BROKER_OWN_CLIENT, fields[CLIENT].size) == NULL &&
+           (wish->match == NULL || fnmatch(wish->match, fields[CLIENT].text, 0) == 0) &&
            (wish->owner == NULL || span_equal(answer_text(&fields[USER]), span_string(wish->owner))) &&
            (wish->away_ns == 0 || (fields[AWAY].type == ':' && fields[AWAY].integer >= wish->away_ns / NS_PER_S));
 }

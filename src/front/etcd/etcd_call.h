@@ -91,7 +91,7 @@ struct etcd_call {
     uint32_t asks;      /* that are unanswered */
     struct buffer held; /* a request that waits for the group or for its admission */
     int64_t held_since_ns, wake_at_ns;
-    int64_t opened_wall_ns; /* its token is judged as of then, so a stream outlasts it */
+    int64_t opened_wall_ns; /* its token is judged as of then, so a stream outlasts it; 0 once it was found valid */
     int64_t opened_ns, deadline_ns;
     struct link timed;            /* among the calls that have a deadline */
     struct method_counts *counts; /* NULL: it is not counted, or has ended */

@@ -446,6 +446,7 @@ const struct front_kind etcd_front_kind = {
     .port = {"etcd-port", "PORT", NULL, "the port for etcd's v3 API"},
     .host = {"etcd-host", "HOST", NULL,
              "the address on which the ports for etcd's API listen (default: the host of --listen)"},
+    .demands_login = users_demand_etcd_login,
     .lists_nodes = true,
     /* Clients of gRPC offer only h2, so one that offers both wants JSON. */
     .tls = {.port = {"etcd-tls-port", "PORT", NULL,

@@ -13,7 +13,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "tests"))
 from support.dns import lockstep  # noqa: E402
-from support.mqtt import DISCONNECT, PUBACK, PUBLISH, Bare, MqttCluster, framed  # noqa: E402
+from support.mqtt import DISCONNECT, PUBACK, PUBLISH, SUBSCRIBE, Bare, MqttCluster, framed, string  # noqa: E402
 from support.resp import Client  # noqa: E402
 from support.waiting import until  # noqa: E402
 
@@ -96,6 +96,15 @@ class Sessions(Test):
             client.publish(topic, qos=1)
             self.assertEqual(client.expect(PUBACK).reason & 0xef, reason, (name, topic))
 
+    def test_too_many_filters_under_sys(self):
+        client = self.client()
+        topics = "uptime version + bytes/sent bytes/+ +/+ +/sent +/total clients/+".split()
+        ends = [f"{level}/{topic}{end}" for level in ("broker", "+") for end in ("", "/#") for topic in topics]
+        filters = b"".join(string(f"$SYS/{end}") + b"\0" for end in ends)
+        client.socket.sendall(framed(SUBSCRIBE, b"\0\1\0" + filters, 2))
+        self.assertEqual(client.expect(DISCONNECT).reason, 0x97)
+        self.client()
+
     def test_closed_connections_are_logged_but_not_each_of_many(self):
         log = Path(cluster.nodes[1].log)
         for number in range(100):
@@ -129,6 +138,8 @@ class Routes(Test):
                          "else/a/do=2.*does not match.*=3.*wildcard.*plain.*must return")
         until("it has counted", lambda: "the route out; moved: 3, dropped: 1, dead letters: 3"
               in lockstep("status", "-p", str(cluster.ports[0])))
+        self.assertEqual(listed("--match", "route*"), [])
+        self.assertEqual(admin([b"MQTT.END", b"route in\xffto/#"]), 0)
         admin("ROUTE.DEL in", "ROUTE.DEL out")
 
 

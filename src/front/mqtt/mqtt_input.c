@@ -99,6 +99,8 @@ static void take_filters(struct mqtt_connection *connection, const struct mqtt_p
             filter.options |= MQTT_RETAIN_AS_PUBLISHED | (inner.size == filter.text.size ? MQTT_NO_LOCAL : 0);
         if (filter.refusal == MQTT_OK && mqtt_is_system_topic(filter.text))
             mqtt_system_note(connection, filter.text, subscribes ? packet->id : 0);
+        if (connection->phase == MQTT_ENDING)
+            return;
         connection->front->errors += filter.refusal != MQTT_OK;
         if (!broker_filter_append(filters, &filter)) {
             mqtt_lacks_memory(connection);

@@ -337,6 +337,10 @@ bool mqtt_take_connect(struct mqtt_connection *connection, const struct mqtt_pac
     if (connection->first_unknown == 0)
         note_known_connects(connection);
     connection->packet_bytes_max = mqtt_property_number(packet->properties, MQTT_MAXIMUM_PACKET_SIZE, UINT32_MAX);
+    if (connection->front->life != MQTT_RUNS) {
+        mqtt_fail(connection, MQTT_UNAVAILABLE, "this node is stopping; connect again");
+        return true;
+    }
     if (mqtt_property_find(packet->properties, MQTT_AUTH_METHOD, &method)) {
         mqtt_fail(connection, MQTT_BAD_AUTH_METHOD, "log in with a user name and a password, or with a certificate");
         return true;

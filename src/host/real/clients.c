@@ -523,7 +523,10 @@ static bool take_place(struct clients *clients, struct client *client)
 /* It may have been listened on another address because there was a password, which CONFIG SET has taken away. */
 static bool is_stranger(const struct clients *clients, const struct socket_address *from)
 {
-    return clients->guard != NULL && !users_demand_login(clients->guard) && !socket_address_is_loopback(from);
+    const struct front_kind *kind = clients->front.kind;
+    return clients->guard != NULL &&
+           !(kind->demands_login != NULL ? kind->demands_login : users_demand_login)(clients->guard) &&
+           !socket_address_is_loopback(from);
 }
 
 static void deny(struct clients *clients, int fd, struct tls_stream *tls)

@@ -59,7 +59,7 @@ static struct exposure look(const struct real_host *host)
         return exposure;
     const struct host_front_options etcd = etcd_options(host);
     const struct known_user *anybody = users_demand_login(users) ? NULL : users_find(users, span_string(USER_DEFAULT));
-    bool reads = !users_demand_etcd_login(users) && may_read_by(anybody->selectors, OP_GET),
+    bool reads = anybody != NULL && !users_demand_etcd_login(users) && may_read_by(anybody->selectors, OP_GET),
          certifies = tls->auth_clients == TLS_YES;
     exposure.guards_etcd = (etcd.tls_port != 0 && certifies) || ((etcd.port != 0 || etcd.tls_port != 0) && !reads);
     if (anybody != NULL && (tls->plain_port != 0 || (tls->port != 0 && !certifies)) &&

@@ -285,7 +285,7 @@ static void deliver(void *self, const struct delivery *delivery, struct service_
     if (!delivery->read)
         advance(broker, delivery->time_ns);
     struct result result = {.outcome = BROKER_DONE};
-    if (op != OP_TICK && op >= BROKER_OP_SESSIONS) {
+    if (op >= BROKER_OP_SESSIONS) {
         broker_fleet_command(broker, delivery);
     } else {
         result = execute(broker, delivery);

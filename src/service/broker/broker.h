@@ -35,6 +35,8 @@ enum {
     BROKER_RETAINED_LOOKS_MAX = 1000000,
     BROKER_LOOK_BYTES = 64,
 };
+/* Only the identifiers of routes have this byte, which is no UTF-8. Operators cannot end their sessions. */
+enum { BROKER_OWN_CLIENT = 0xff };
 #define BROKER_NEVER UINT32_MAX /* as an expiry interval */
 
 enum broker_reason {

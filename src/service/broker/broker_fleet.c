@@ -25,10 +25,10 @@ static void write_number(struct writer *writer, const char *name, int64_t number
                       !(number >= 0 ? reply_integer(writer->out, number) : reply_null(writer->out));
 }
 
-/* Negative: it is connected, or nothing is known. For one that has left below LEVEL_FLEETS, its last CONNECT counts. */
+/* Negative: it is connected, or nothing is known. */
 static int64_t away_s(const struct session *session, int64_t now_ms)
 {
-    int64_t left_ms = session->left_ms != 0 ? session->left_ms : session->arrived_us / 1000;
+    int64_t left_ms = session->left_ms;
     return session_is_connected(session) || left_ms == 0 ? -1 : now_ms > left_ms ? (now_ms - left_ms) / MS_PER_S : 0;
 }
 
@@ -136,6 +136,7 @@ void broker_fleet_command(struct broker *broker, const struct delivery *delivery
         writer.failed = !reply_null(writer.out);
     else
         writer.failed = !reply_integer(writer.out, number != 0 && !delivery->read &&
+                                                       memchr(client.data, BROKER_OWN_CLIENT, client.size) == NULL &&
                                                        dismiss(broker, &session, op == BROKER_OP_END, seconds));
     if (writer.failed) {
         writer.out->size = start;

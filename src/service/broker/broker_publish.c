@@ -53,7 +53,7 @@ static bool offer_to_member(struct broker *broker, uint64_t rank, const struct l
     struct session session;
     entry_merge(broker, &entry, &match, &letter->message);
     broker_session_load(broker, match.session, &session);
-    if (!session_is_connected(&session) && session.queued == 0) /* those that are connected may only be full */
+    if (!session_is_connected(&session)) /* those that are connected may only be full */
         broker_shares_expect(broker, match.session, false);
     return offer(broker, &session, letter, entry);
 }
@@ -80,14 +80,16 @@ struct choice {
 };
 
 /* The members take turns, but one that cannot take the message now is passed over for one that can. */
-static struct choice choose(struct broker *broker, uint64_t rank, const struct letter *letter, uint64_t looks_max)
+static struct choice choose(struct broker *broker, uint64_t rank, const struct letter *letter, uint64_t looks_max,
+                            unsigned least_qos)
 {
     uint64_t size = broker_share_size(broker, rank);
     uint64_t turn = load_u64(items_at(&broker->rows[ROW_SUBSCRIPTIONS], rank).value.data);
     struct choice best = {.fit = -1};
     for (uint64_t i = 0; i < size && i < looks_max && best.fit < (i < SHARE_LOOKS ? FIT_OPEN : FIT_BUSY); i++) {
         uint64_t member = (turn + i) % size;
-        int fit = fitness(broker, member_at(broker, rank + 1 + member), letter);
+        struct match match = member_at(broker, rank + 1 + member);
+        int fit = (match.options & BROKER_OPTION_QOS) >= least_qos ? fitness(broker, match, letter) : FIT_DEAF;
         best = fit > best.fit ? (struct choice){member, fit} : best;
     }
     return best;
@@ -120,7 +122,7 @@ static uint64_t first_with_room(struct broker *broker, uint64_t rank, const stru
 
 bool broker_share_hand_on(struct broker *broker, uint64_t rank, const struct letter *letter)
 {
-    struct choice near = choose(broker, rank, letter, SHARE_LOOKS);
+    struct choice near = choose(broker, rank, letter, SHARE_LOOKS, 0);
     return offer_in_turn(broker, rank, letter,
                          near.fit > FIT_FULL ? near.member : first_with_room(broker, rank, letter, near.member));
 }
@@ -128,14 +130,15 @@ bool broker_share_hand_on(struct broker *broker, uint64_t rank, const struct let
 enum row_room broker_share_give_to_present(struct broker *broker, uint64_t rank, const struct letter *letter,
                                            bool *is_used)
 {
-    struct choice best = choose(broker, rank, letter, UINT64_MAX);
+    struct choice best = choose(broker, rank, letter, UINT64_MAX, 1);
     *is_used = best.fit >= FIT_BUSY && offer_in_turn(broker, rank, letter, best.member);
     if (best.fit >= FIT_BUSY)
         return ROOM_THERE;
     for (uint64_t last = rank + broker_share_size(broker, rank); last > rank; last--) {
         struct session session;
-        broker_session_load(broker, member_at(broker, last).session, &session);
-        if (session_is_connected(&session))
+        struct match match = member_at(broker, last);
+        broker_session_load(broker, match.session, &session);
+        if (session_is_connected(&session) && (match.options & BROKER_OPTION_QOS) != 0)
             return ROOM_COMING;
     }
     return ROOM_LACKING;
@@ -165,7 +168,7 @@ static uint64_t spread(struct broker *broker, struct matches matches, uint64_t p
         uint64_t number = matches.list[i].session;
         if (number == 0) {
             uint64_t rank = matches.list[i++].rank;
-            uses += offer_in_turn(broker, rank, letter, choose(broker, rank, letter, UINT64_MAX).member);
+            uses += offer_in_turn(broker, rank, letter, choose(broker, rank, letter, UINT64_MAX, 0).member);
             continue;
         }
         struct entry entry = {.qos = 0};
@@ -315,7 +318,7 @@ static bool needs_headroom(struct broker *broker, struct matches matches, const 
         struct match match = matches.list[i];
         struct session session;
         if (match.session == 0)
-            match = member_at(broker, match.rank + 1 + choose(broker, match.rank, &letter, UINT64_MAX).member);
+            match = member_at(broker, match.rank + 1 + choose(broker, match.rank, &letter, UINT64_MAX, 0).member);
         broker_session_load(broker, match.session, &session);
         if (broker_is_large_queue(broker, session.queued_bytes) && !broker_queue_is_full(broker, &session))
             return true;

@@ -85,9 +85,8 @@ void broker_session_save(struct broker *broker, const struct session *session)
     memcpy(words, session, sizeof words);
     for (size_t i = 0; i < SESSION_WORDS; i++)
         store_u64(value + 8 * i, words[i]);
-    size_t size = session->walks > 0 || session->is_invited || session->doubted_end > session->sent
-                      ? sizeof value
-                      : SESSION_PLAIN_SIZE;
+    bool doubts = session->doubted_end > session->sent || (session->doubted_end != 0 && session->queued > 0);
+    size_t size = session->walks > 0 || session->is_invited || doubts ? sizeof value : SESSION_PLAIN_SIZE;
     broker_set(broker, ROW_SESSIONS, key_of(session->number), span_of(value, size));
 }
 

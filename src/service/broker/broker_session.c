@@ -152,6 +152,8 @@ static void excuse(struct broker *broker, struct session *session, uint32_t grac
         return;
     if (session->expiry_s == 0)
         broker_unsubscribe_all(broker, session->number);
+    if (session->queued > 0)
+        broker_shares_expect(broker, session->number, true);
     session->absence = SESSION_EXCUSED;
     set_times(broker, session, session->ends_ms > until_ms ? session->ends_ms : until_ms,
               session->will_ms > until_ms ? session->will_ms : until_ms);

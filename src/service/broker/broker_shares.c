@@ -1,7 +1,8 @@
 /* The messages of a shared subscription do not wait for a member that is away while another is there.
  *
  * When a member leaves, and when the first one returns, ticks go through the queues of those that are away, and move
- * what has come through a share. MQTT 5 allows that for all but a message with QoS 2 that has been sent (4.8.2). */
+ * what has come through a share. MQTT 5 allows that for all but a message with QoS 2 that has been sent (4.8.2).
+ * A member with QoS 0 gets none of them, since a backlog would reach it faster than it can read, and be lost. */
 #include "service/broker/broker_state.h"
 
 enum { AT_ONCE_MS = ORPHANS_DUE_MS + 1, EFFORT_A_STEP = 5000 };
@@ -45,8 +46,9 @@ static void call_in(struct broker *broker, uint64_t number, struct span path)
     uint64_t rank = broker_rank(broker, ROW_SUBSCRIPTIONS, broker_subscription_key(broker, path, 0));
     for (uint64_t end = rank + broker_share_size(broker, rank); rank++ < end; broker->effort++) {
         struct session member;
-        broker_session_load(broker, broker_match_of(items_at(&broker->rows[ROW_SUBSCRIPTIONS], rank)).session, &member);
-        if (session_is_connected(&member) && member.number != number)
+        struct match match = broker_match_of(items_at(&broker->rows[ROW_SUBSCRIPTIONS], rank));
+        broker_session_load(broker, match.session, &member);
+        if (session_is_connected(&member) && member.number != number && (match.options & BROKER_OPTION_QOS) != 0)
             return;
         if (session_is_connected(&member) || member.queued == 0)
             continue;
@@ -73,30 +75,30 @@ static bool may_move(const struct session *session, const struct found *found)
            (entry->qos == 1 || found->place >= session->sent);
 }
 
-/* `barren` is the rank of a share that is known to take nothing. */
-static void move(struct broker *broker, struct session *session, struct found found, uint64_t *barren)
+/* `barren` is the rank of a share that is known to take nothing. False: its members that are present are full. */
+static bool move(struct broker *broker, struct session *session, struct found found, uint64_t *barren)
 {
     uint64_t rank;
     const struct item_key key = broker_subscription_key(broker, found.entry.share, 0);
     if (!items_search(&broker->rows[ROW_SUBSCRIPTIONS], &key, &rank, NULL) || rank == *barren)
-        return;
+        return true;
     struct letter letter = broker_letter_copy(broker, found.entry.message);
     bool is_used;
     if (broker_letter_has_expired(broker, letter.expires_ms))
-        return;
+        return true;
     enum row_room room = broker_share_give_to_present(broker, rank, &letter, &is_used);
-    if (room == ROOM_COMING)
-        broker_shares_expect(broker, session->number, false);
     if (room != ROOM_THERE) {
         *barren = rank;
-        return;
+        return room == ROOM_LACKING;
     }
     if (is_used)
         broker_letter_use(broker, letter.number);
     (void)broker_entry_from(broker, session, found.place, &found);
     broker_entry_remove(broker, session, &found);
+    return true;
 }
 
+/* It goes on where it has stopped, so an entry is looked at again only when a member has returned. */
 void broker_shares_pass_on(struct broker *broker, uint64_t number)
 {
     struct session session;
@@ -107,16 +109,13 @@ void broker_shares_pass_on(struct broker *broker, uint64_t number)
     broker_session_load(broker, number, &session);
     if (session_is_connected(&session))
         return;
-    bool has_more;
-    while ((has_more = broker_entry_from(broker, &session, session.shared_from, &found)) &&
-           broker->effort++ < effort_max) {
+    while (broker_entry_from(broker, &session, session.shared_from, &found)) {
+        bool is_tired = broker->effort++ >= effort_max;
+        if (is_tired || (may_move(&session, &found) && !move(broker, &session, found, &barren))) {
+            broker_shares_expect(broker, number, is_tired);
+            break;
+        }
         session.shared_from = found.place + 1;
-        if (may_move(&session, &found))
-            move(broker, &session, found, &barren);
     }
-    if (has_more)
-        broker_shares_expect(broker, number, true);
-    else
-        session.shared_from = 0;
     broker_session_save(broker, &session);
 }

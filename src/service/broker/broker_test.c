@@ -225,6 +225,9 @@ static void the_first_member_that_returns_gets_what_waited_for_the_others(void *
     rig_end_link(rig, 2);
     for (const char *const *payload = (const char *const[]){"1", "2", "3", "4", NULL}; *payload != NULL; payload++)
         rig_step(rig, 1, publishing(1, "t", *payload, 1));
+    join(rig, 3, connecting(6, "onlooker"), "$share/g/t", 0);
+    rig_wait(rig, 2000);
+    assert_heard(rig, 3, "");
     rig_step(rig, 3, connecting(4, "b"));
     rig_wait(rig, 1);
     assert_heard(rig, 3,

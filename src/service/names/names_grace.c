@@ -71,6 +71,10 @@ void names_grace_tick(struct names *names)
 {
     uint64_t place;
     struct grace grace;
-    if (find(names, &place, &grace) && (names_has_pending(names) || grace.ends_ms <= names->state.numbers.seen_ms))
-        names_keep_from(names, names_has_pending(names) ? grace.kept : grace.next);
+    if (!find(names, &place, &grace))
+        return;
+    if (names_first_pending(names, 0) <= grace.next)
+        store(names, (struct grace){grace.kept, grace.next, names->state.numbers.seen_ms + names->grace_ms});
+    else if (grace.ends_ms <= names->state.numbers.seen_ms)
+        names_keep_from(names, grace.next);
 }

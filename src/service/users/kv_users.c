@@ -1,5 +1,6 @@
 /* The users as items of an own row: name, record (kv_users.h). From LEVEL_MANY_USERS on, another row lists the latest
  * changes, as a version and a name each, so that a front need not read all users after each. */
+#include "service/kv/kv_answer.h"
 #include "service/users/kv_users.h"
 
 #include "service/kv/kv_value.h"
@@ -154,6 +155,27 @@ static bool find_changes(const struct kv_value *changes, struct span asked, uint
     return *rank > 0 || load_u64(asked.data) == version;
 }
 
+static void answer_argument(struct kv_call *call, struct span bytes)
+{
+    uint8_t size[ARGUMENT_HEADER_SIZE];
+    store_u32(size, (uint32_t)bytes.size);
+    kv_answer_append(call, span_of(size, sizeof size));
+    kv_answer_append(call, bytes);
+}
+
+/* Of what was answered since that position. It may be too large to be built elsewhere first. */
+static void make_bulk(struct kv_call *call, size_t begin)
+{
+    char digits[NUMBER_INTEGER_SIZE_MAX];
+    size_t end = kv_answer_position(call);
+    kv_work(call->kv, 4 + (end - begin) / KV_BYTES_A_STEP);
+    (void)reply_append(call->reply, span_string("$"));
+    (void)reply_append(call->reply, span_of(digits, number_print_u64(digits, end - begin)));
+    (void)reply_append(call->reply, span_string("\r\n"));
+    kv_answer_insert_head(call, begin, end);
+    (void)reply_append(call->reply, span_string("\r\n"));
+}
+
 void kv_users(struct kv_call *call)
 {
     uint8_t version[USERS_VERSION_SIZE];
@@ -163,19 +185,19 @@ void kv_users(struct kv_call *call)
     uint64_t rank = 0;
     bool known = span_equal(asked, span_of(version, sizeof version));
     bool only_changes = find_changes(&changes, asked, load_u64(version), &rank);
-    struct buffer table;
-    buffer_init(&table, call->reply->heap);
-    bool whole = buffer_append(&table, version, sizeof version) &&
-                 (!only_changes || command_argument(&table, span_string("")));
+    if (call->read) /* the limit for a client's answer would keep a node from learning its users */
+        kv_answer_build_everywhere(call);
+    size_t begin = kv_answer_position(call);
+    kv_answer_append(call, span_of(version, sizeof version));
+    if (only_changes)
+        answer_argument(call, span_string(""));
     struct items_cursor cursor = only_changes ? items_from(&changes.items, rank) : items_from(&users.items, 0);
-    for (struct item item; whole && !known && items_next(&cursor, &item);) {
+    for (struct item item; !known && items_next(&cursor, &item);) {
         struct span name = span_from(item.key, only_changes ? USERS_VERSION_SIZE : 0);
-        whole = command_argument(&table, name) &&
-                command_argument(&table, only_changes ? record_of(&users, name) : item.value);
+        answer_argument(call, name);
+        answer_argument(call, only_changes ? record_of(&users, name) : item.value);
     }
-    if (!kv_call_failed(call, whole ? NULL : KV_ERROR_MEMORY))
-        kv_call_bulk(call, buffer_span(&table));
-    buffer_free(&table);
+    make_bulk(call, begin);
 }
 
 /* False after an answered error. */

@@ -44,6 +44,8 @@ static struct known_user *user_of(struct etcd_call *call)
     if (etcd_call_is_over(call))
         return NULL;
     struct sender sender = sender_of(call->connection, call->token, call->opened_wall_ns);
+    if (sender.has_token) /* the node may forget that it has prolonged the token */
+        call->opened_wall_ns = 0;
     if (sender.user == NULL)
         etcd_call_finish(call, sender.code, sender.error);
     return sender.user;
@@ -279,7 +281,8 @@ static enum etcd_verdict judge_rights(struct etcd_call *call, const ProtobufCMes
         call->users_stamp = users_stamp(access->users);
         call->rights_stamp = rights_stamp(user);
     }
-    enum etcd_verdict verdict = call->admission == 0 ? judge_limits(call, user, request) : ETCD_ADMITTED;
+    enum etcd_verdict verdict = call->admission == 0 || is_of_auth(call) ? judge_limits(call, user, request)
+                                                                         : ETCD_ADMITTED;
     if (verdict != ETCD_ADMITTED || !user->restricted || is_of_auth(call)) /* those judge their callers themselves */
         return verdict;
     struct needs needs;

@@ -18,7 +18,7 @@ struct sender sender_of(const struct etcd_connection *connection, struct span to
     struct tokens *tokens = &connection->front->tokens;
     enum token_verdict verdict = token.size > 0 ? token_judge(tokens, users, token, wall_ns, &user) : TOKEN_FALSE;
     if (verdict == TOKEN_VALID && !sender_is_shut_out(users, user->name))
-        return (struct sender){.user = user};
+        return (struct sender){.user = user, .has_token = true};
     struct known_user *anybody = users_demand_etcd_login(users) ? NULL : users_find(users, span_string(USER_DEFAULT));
     /* Where everybody may do everything, etcd ignores tokens too. */
     if (token.size > 0 && (anybody == NULL || anybody->restricted)) {

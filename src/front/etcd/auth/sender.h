@@ -9,6 +9,7 @@
 /* A user; or if that is NULL, the error that the client gets. */
 struct sender {
     struct known_user *user;
+    bool has_token; /* that is valid */
     enum grpc_code code;
     const char *error;
 };

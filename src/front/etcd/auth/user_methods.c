@@ -202,7 +202,9 @@ static void ask_change(struct etcd_call *call, enum roles_action action, struct 
 {
     struct access *access = &call->front->access;
     const struct known_user *caller = call->place->user;
-    const uint8_t head[] = {(uint8_t)action, !may_set_users(caller)};
+    /* Otherwise root would gain the rights of "default" by AuthDisable. */
+    bool is_anybody = span_equal(caller->name, span_string(USER_DEFAULT)) && !users_demand_login(access->users);
+    const uint8_t head[] = {(uint8_t)action, is_anybody || !may_set_users(caller)};
     const struct span arguments[] = {span_of(head, sizeof head), name, word};
     struct change *change = call->state = heap_alloc_zero(access->heap, sizeof *change);
     if (change == NULL || !access_compose(&call->front->command, OP_USERS_ROLES, arguments, 3) ||

@@ -67,7 +67,7 @@ void rights_free(struct front *front);
  * some of the changes, but keeps its version. */
 bool rights_adopt(struct front *front, uint64_t version, struct span list);
 /* Appends the table by which the node is to go if it restarts without a quorum. MQTT needs a quorum anyway, so a large
- * table leaves the devices out. False: the heap is full. */
+ * table leaves the devices out, and all but "default" beyond USERS_FEW_BYTES. False: the heap is full. */
 bool rights_table(const struct front *front, struct buffer *out);
 /* After a change: holds what connections are and do against the users, and closes those that must end. */
 void rights_review_all(struct front *front);

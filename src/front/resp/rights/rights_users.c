@@ -286,7 +286,8 @@ bool rights_table(const struct front *front, struct buffer *out)
     bool whole = buffer_append(out, version, sizeof version);
     for (uint32_t i = 0; whole && i < users->count; i++) {
         const struct known_user *user = users->list[i];
-        if (!user->is_device || users->bytes <= USERS_FEW_BYTES)
+        if (users->bytes <= USERS_FEW_BYTES || (!user->is_device && out->size < USERS_FEW_BYTES) ||
+            span_equal(user->name, span_string(USER_DEFAULT)))
             whole = command_argument(out, user->name) &&
                     command_argument(
                         out, span_of(user->text.data - USERS_VERSION_SIZE, USERS_VERSION_SIZE + user->text.size));

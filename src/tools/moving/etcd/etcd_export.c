@@ -71,7 +71,7 @@ static void copy_keys(struct etcd_export *export)
                 put(export, page->kvs[i]);
                 continue;
             }
-            if (leased->count == leased->capacity)
+            if (leased->kvs == NULL || leased->count == leased->capacity)
                 leased->kvs = realloc(leased->kvs, (leased->capacity = 2 * leased->count + 64) * sizeof *leased->kvs);
             moving_require_memory(leased->kvs != NULL);
             leased->kvs[leased->count++] = page->kvs[i];
