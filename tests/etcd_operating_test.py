@@ -158,6 +158,7 @@ def check_users(cluster):
     assert "permission denied" in ctl("get d", 1, shop) and "Roles: till\n" in ctl("user get shop", user=root)
     ctl("auth disable", user=root)
     until("no login is needed", lambda: ctl("get d") == "", despite=AssertionError)
+    assert "ACL SETUSER" in ctl("user delete admin", 1), "root has gained nothing by that"
     logs = "".join(open(node.log, encoding="utf-8").read() for node in cluster.nodes)
     assert "RoleDelete etcd-role:prices" in logs and "UserAdd shop" in logs and "me-too" not in logs
     cluster.etcd_ports[:] = ports
