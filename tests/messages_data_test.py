@@ -48,7 +48,13 @@ def connected(port, name, present, **options):
 
 
 def heard(client, count):
-    return [(packet.topic, packet.rest) for packet in (client.expect(PUBLISH) for _ in range(count))]
+    def message():
+        packet = client.read()
+        if (packet.kind, packet.reason) == (PUBREL, 0x92):  # after a restore, this frees the identifier first
+            return client.expect(PUBLISH)
+        assert packet.kind == PUBLISH, packet
+        return packet
+    return [(packet.topic, packet.rest) for packet in (message() for _ in range(count))]
 
 
 def make(folder, archive):
@@ -107,12 +113,13 @@ def stored_data_opens(folder):
         has_the_rest(port, mqtt, reader)
 
 
-def restored_sessions_have_their_messages_and_begin_anew(folder):
+def restored_sessions_are_present_with_their_messages(folder):
     subprocess.run([PROGRAM, "restore", f"{folder}/backup", "--data", f"{folder}/new", "--nodes", "1"], check=True)
     with served(f"{folder}/new/node-1") as (port, mqtt):
-        reader = connected(mqtt, "reader", False)
+        reader = connected(mqtt, "reader", True)
+        assert reader.expect(PUBREL).id == 1
         assert heard(reader, 5) == [*QUEUED, ("t/will", b"gone")]
-        writer = connected(mqtt, "writer", False)
+        writer = connected(mqtt, "writer", True)
         writer.publish("t/a", b"new", 2, 4)
         assert heard(reader, 1) == [("t/a", b"new")]
         has_the_rest(port, mqtt, reader)
@@ -149,7 +156,7 @@ def main():
             make(folder, sys.argv[2])
         else:
             stored_data_opens(folder)
-            restored_sessions_have_their_messages_and_begin_anew(folder)
+            restored_sessions_are_present_with_their_messages(folder)
             a_recovered_route_takes_a_message_that_is_sent_again(folder)
 
 

@@ -60,7 +60,8 @@ def check_metrics(node):
     empty = set(re.findall(r"^# TYPE (\w+) (?:gauge|counter)", text, re.M)) - sampled
     assert empty == {"lockstep_peer_wrong_answers_total", "lockstep_tls_certificate_expires_in_seconds",
                      "lockstep_tls_reload_failed", "lockstep_last_backup_age_seconds",
-                     "lockstep_replica_lag_seconds"}, empty
+                     "lockstep_replica_lag_seconds", "lockstep_route_moved_total", "lockstep_route_dropped_total",
+                     "lockstep_route_dead_total"}, empty
 
 
 def check_with_promtool(folder, node):
