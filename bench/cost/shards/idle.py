@@ -6,7 +6,7 @@ import statistics
 import time
 from collections import Counter
 
-from ..servers import Bench, Client, System, wait_while
+from ..servers import Bench, Client, System, processor_us, wait_while
 from .common import Kind, shard
 
 SETTLE_S, MEASURE_S = 30, 5  # the load averages must decay before idle connections are closed
@@ -48,7 +48,9 @@ def rows_of(bench: Bench, system: System, shards: int) -> list[list[str]]:
     wait_while(lambda: lacks_restore_point(clients[0]), "no round of markers ends in time")
     time.sleep(SETTLE_S)
     before = statuses(clients)
+    used_us = {node: processor_us(pid) for node, (pid, _, _) in before.items()}
     time.sleep(MEASURE_S)
+    used_us = {node: processor_us(pid) - used_us[node] for node, (pid, _, _) in before.items()}
     after = statuses(clients)
     rows = []
     for role, follows in (("voters", False), ("followers", True)):
@@ -58,20 +60,22 @@ def rows_of(bench: Bench, system: System, shards: int) -> list[list[str]]:
             [(after[node][1] - before[node][1]) / (after[node][2] - before[node][2]) for node in nodes]]
         if nodes:
             rows.append([f"{len(system.ports)} nodes, {shards} shards: {len(nodes)} {role}",
-                         *(f"{statistics.median(column):.0f} ({max(column):.0f})" for column in columns)])
+                         *(f"{statistics.median(column):.0f} ({max(column):.0f})" for column in columns),
+                         f"{statistics.median(used_us[node] for node in nodes) / MEASURE_S / 1e4:.1f} %"])
     return rows
 
 
 def measure(bench: Bench, kind: Kind) -> None:
     rows, most = [], bench.options.most_nodes
-    for nodes, shards in ((9, 18), (9, 72), (most, 2 * most)):
+    for nodes, shards in ((3, 1000), (9, 18), (9, 72), (most, 2 * most)):
         bench.say(f"shards-idle: {nodes} nodes, {shards} shards")
         with bench.running(kind(nodes, shards)) as system:
             rows += rows_of(bench, system, shards)
     bench.section(
         "Shards: idle nodes",
         f"Each cluster has been without commands for {SETTLE_S} s. The table shows the copies of shards that a node "
-        f"hosts, its connections to other nodes, and the messages that it receives per second during {MEASURE_S} s. "
+        f"hosts, its connections to other nodes, and during {MEASURE_S} s the messages that it receives per second and "
+        "its share of a core. "
         "The figures are the median of the nodes, and the maximum in parentheses. Voters are the members of `default`, "
         "which all know each other; the other nodes follow that group.",
-        ["cluster", "copies", "connections", "messages/s"], rows)
+        ["cluster", "copies", "connections", "messages/s", "processor"], rows)
