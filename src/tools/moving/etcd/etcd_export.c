@@ -1,4 +1,5 @@
 /* The way back to etcd (etcd_export.h). */
+#include "base/array.h"
 #include "tools/moving/etcd/etcd_export.h"
 
 #include <stdlib.h>
@@ -13,7 +14,7 @@ enum { TXN_PUTS = 128, TXN_BYTES = 1 << 20 }; /* within etcd's default limits */
 /* etcd's recipes for locks and elections go by the order in which keys were created. */
 struct leased {
     Mvccpb__KeyValue **kvs;
-    size_t count, capacity;
+    uint32_t count, capacity;
 };
 
 struct etcd_export {
@@ -71,10 +72,8 @@ static void copy_keys(struct etcd_export *export)
                 put(export, page->kvs[i]);
                 continue;
             }
-            if (leased->kvs == NULL || leased->count == leased->capacity)
-                leased->kvs = realloc(leased->kvs, (leased->capacity = 2 * leased->count + 64) * sizeof *leased->kvs);
-            moving_require_memory(leased->kvs != NULL);
-            leased->kvs[leased->count++] = page->kvs[i];
+            moving_require_memory(
+                array_append(moving_heap(), &leased->kvs, &leased->count, &leased->capacity, page->kvs[i]));
             page->kvs[i] = NULL;
         }
         flush(export);
@@ -134,7 +133,7 @@ static size_t copy_leased(struct etcd_export *export)
         put_leased(export, leased->kvs[i]);
         etcd_free(leased->kvs[i]);
     }
-    free(leased->kvs);
+    heap_free(moving_heap(), leased->kvs);
     return count;
 }
 
