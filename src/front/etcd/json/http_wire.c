@@ -343,7 +343,7 @@ static void end_exchange(struct gateway *gateway)
     gateway->connection->closing |= !gateway->request.keeps_alive;
     gateway->given = gateway->has_head = gateway->answered = gateway->has_credit = false;
     gateway->sender = (struct sender){0};
-    gateway->page = (struct page){PAGE_NONE};
+    gateway->page = (struct page){.kind = PAGE_NONE};
     http_request_clear(&gateway->request);
 }
 

@@ -77,7 +77,7 @@ static struct page checks_of(struct page page, const struct http_request *reques
     page.is_verbose = http_request_has_parameter(request, "verbose") ||
                       http_request_has_parameter(request, "verbose=true");
     page.read = (page.checks & 1u << CHECK_LINEARIZABLE) != 0 ? &reads[READ_PLAIN] : NULL;
-    return (is_one ? page.checks != 0 : rest.size == 0) ? page : (struct page){PAGE_NONE};
+    return (is_one ? page.checks != 0 : rest.size == 0) ? page : (struct page){.kind = PAGE_NONE};
 }
 
 struct page page_of(const struct etcd_front *front, const struct http_request *request)
@@ -93,7 +93,7 @@ struct page page_of(const struct etcd_front *front, const struct http_request *r
         return checks_of((struct page){.kind = PAGE_LIVE}, request, path);
     if (user_take_prefix(&path, "/readyz"))
         return checks_of((struct page){.kind = PAGE_READY}, request, path);
-    return (struct page){PAGE_NONE};
+    return (struct page){.kind = PAGE_NONE};
 }
 
 /* ---- responses ---- */
