@@ -1,6 +1,5 @@
 #!/usr/bin/python3
-# test: long
-# test: extra online unsanitized --also npm
+# test: long online unsanitized
 """The ways into the broker, each by the real thing: a browser, Mosquitto's bridge and clients, and HAProxy."""
 
 import contextlib
@@ -25,7 +24,6 @@ from support.resp import Client  # noqa: E402
 from support.waiting import until  # noqa: E402
 
 HOST, PROXY = "127.0.0.1", "127.0.0.9"
-ALSO_NPM = "--also" in sys.argv
 # Each client sends itself a message of many frames, and reports what came back.
 PAGE = """<script src="mqtt.min.js"></script><script>
 for (const [url, protocolVersion] of [["ws://127.0.0.1:%d/mqtt", 4], ["wss://127.0.0.1:%d", 5]]) {
@@ -83,7 +81,6 @@ class Test(unittest.TestCase):
 
 
 class WebSocket(Test):
-    @unittest.skipUnless(ALSO_NPM, "it needs npm")
     def test_a_browser_connects_with_and_without_tls(self):
         npm.install_packages()
         site = folder / "site"
@@ -210,4 +207,4 @@ class Hosts(Test):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=[word for word in sys.argv if word not in ("--also", "npm")])
+    unittest.main()
