@@ -46,6 +46,8 @@ struct scrub_status {
     uint64_t left_compared;
 };
 struct scrub_status node_scrub_status(const struct node *node);
+/* That one counter, without a look at every member. */
+uint64_t node_scrub_passes(const struct node *node);
 
 /* Begins a pass now, at that rate in bytes a second, or with 0 at that of the options. One that is under way begins
  * again. A door may call this. */

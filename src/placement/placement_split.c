@@ -42,8 +42,12 @@ static void split_in_turn(struct work *work, const struct placement_group *group
 uint32_t cuts_within(const struct placement_cuts *cuts, const struct placement_group *group)
 {
     uint32_t count = 0;
-    for (uint32_t slot = group->first_slot + 1; slot < group->end_slot; slot++)
-        count += placement_is_cut(cuts, slot);
+    for (uint32_t slot = group->first_slot + 1; slot < group->end_slot; slot++) {
+        if (cuts->bits[slot / 8] == 0) /* as it nearly always is */
+            slot |= 7;
+        else
+            count += placement_is_cut(cuts, slot);
+    }
     return count;
 }
 

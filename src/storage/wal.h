@@ -153,6 +153,7 @@ uint64_t wal_bytes_from(const struct wal *wal, uint32_t group, uint64_t position
 
 struct wal_counters {
     uint64_t writes, bytes, records, reads_cold, segments, allocations_refused;
+    uint64_t groups_written; /* the sum over all writes of the groups that each has records of */
     uint64_t segment_bytes;  /* of all segments in use, which need not have the same size */
     uint64_t torn_bytes_cut; /* at the last opening */
     uint64_t damaged_records;

@@ -20,8 +20,9 @@ static size_t group_place(const struct wal *wal, uint32_t group)
 
 struct wal_group *wal_group_find(const struct wal *wal, uint32_t group)
 {
-    if (wal->group_last != NULL && wal->group_last->group == group)
-        return wal->group_last;
+    struct wal_group *cached = wal->group_cache[group % WAL_CACHED_GROUPS];
+    if (cached != NULL && cached->group == group)
+        return cached;
     size_t place = group_place(wal, group);
     if (place == wal->group_count || wal->groups[place]->group != group)
         return NULL;
@@ -45,7 +46,7 @@ struct wal_group *wal_group_get(struct wal *wal, uint32_t group)
         wal->groups[place] = found;
         wal->group_count++;
     }
-    wal->group_last = found;
+    wal->group_cache[group % WAL_CACHED_GROUPS] = found;
     return found;
 }
 
@@ -115,8 +116,8 @@ void wal_groups_sweep(struct wal *wal)
             wal->groups[kept++] = group;
             continue;
         }
-        if (wal->group_last == group)
-            wal->group_last = NULL;
+        if (wal->group_cache[group->group % WAL_CACHED_GROUPS] == group)
+            wal->group_cache[group->group % WAL_CACHED_GROUPS] = NULL;
         heap_free(wal->heap, group->ring);
         heap_free(wal->heap, group);
     }

@@ -129,6 +129,8 @@ struct wal_spare {
     uint32_t number, handle;
 };
 
+enum { WAL_CACHED_GROUPS = 256 };
+
 struct wal {
     struct heap *heap;
     struct disk *disk;
@@ -153,7 +155,8 @@ struct wal {
     struct wal_group **groups; /* ascending ids */
     size_t group_count;
     uint32_t group_size;
-    struct wal_group *group_last; /* found last */
+    /* By the last bits of its number, the group that was written last; or NULL. */
+    struct wal_group *group_cache[WAL_CACHED_GROUPS];
 
     uint64_t next_sequence, synced_sequence;
     struct wal_batch *batches; /* a ring: those in flight, then the open one */

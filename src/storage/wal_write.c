@@ -19,6 +19,7 @@ bool wal_batch_touch(struct wal *wal, struct wal_group *group, uint64_t position
     if (group->touched_batch != batch->serial) {
         if (!array_reserve(wal->heap, &batch->touched, &batch->touched_size, batch->touched_count + 1))
             return false;
+        wal->counters.groups_written++;
         group->touched_batch = batch->serial;
         group->touched_place = batch->touched_count++;
         batch->touched[group->touched_place].group = group;

@@ -2,6 +2,7 @@
 
 import contextlib
 import statistics
+from collections.abc import Callable
 from functools import partial
 
 from ..servers import Bench, System, processor_us
@@ -62,6 +63,38 @@ def rates(bench: Bench, kind: Kind, valkey: type[System] | None) -> None:
         [[f"{name.upper()}, {title}", f"{median(turns, 'ops'):,.0f}", f"{median(turns, 'p99') / 1e3:.1f}",
           f"{median(turns, 'all'):.2f}",
           *("" if title in (base, "Valkey") else ratio(turns, by_title[base], "ops") for base in bases)]
+         for name, by_title in found.items() for title, turns in by_title.items()])
+
+
+# ---- without pipelines ----
+
+SINGLE_CONNECTIONS, SINGLE_TURNS = 64, 6  # in each round
+
+
+def single_commands(bench: Bench, kind: Kind, warmed: Callable[[type[System]], type[System]]) -> None:
+    kinds = {"one group": kind(3, 0, *CLUSTER_MODE), f"{SHARDS[-1]} shards": kind(3, SHARDS[-1], *CLUSTER_MODE)}
+    found: dict[str, dict[str, list[Figures]]] = {"set": {}, "get": {}}
+    seconds = bench.options.seconds / SINGLE_TURNS
+    for number in range(bench.options.rounds):
+        bench.say(f"shards-batching, round {number + 1}")
+        with contextlib.ExitStack() as stack:
+            systems = {title: stack.enter_context(bench.running(warmed(each))) for title, each in kinds.items()}
+            for system in systems.values():
+                fill(bench, system)
+            for name, by_title in found.items():
+                in_turns(SINGLE_TURNS, {title: partial(turn, bench, system, name, SINGLE_CONNECTIONS, 1, "-s", seconds,
+                                                       "-w", 0) for title, system in systems.items()}, by_title)
+    bench.section(
+        "Shards: one command at a time",
+        f"{SINGLE_CONNECTIONS} connections of a cluster client send one command at a time to three nodes. That is the "
+        "worst case for shards: one group takes many commands in one entry of its log, while nearly each command of "
+        "a shard is an entry of its own, and all three nodes lead. The systems alternate for "
+        f"{SINGLE_TURNS} runs of {seconds:.2g} s in each of {bench.options.rounds} rounds with fresh processes. CPU is "
+        "the processor time of all servers per command, in microseconds. The figures are medians, and those of the "
+        "ratios have their 95 % confidence interval.",
+        ["load, system", "commands/s", "p99, ms", "CPU", "rate / one group's"],
+        [[f"{name.upper()}, {title}", f"{median(turns, 'ops'):,.0f}", f"{median(turns, 'p99') / 1e3:.1f}",
+          f"{median(turns, 'all'):.1f}", "" if title == "one group" else ratio(turns, by_title["one group"], "ops")]
          for name, by_title in found.items() for title, turns in by_title.items()])
 
 

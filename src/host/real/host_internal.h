@@ -177,8 +177,9 @@ struct real_host {
     struct stopwatch watch;
     struct demand demand;
     struct vigil vigil;
-    uint64_t writes_seen; /* durable ones, at the last round */
-    int64_t timer_at_ns;  /* what `timer` is set to; INT64_MAX: it is not running */
+    uint64_t writes_seen;    /* durable ones, at the last round */
+    uint64_t groups_written; /* that counter of the log, when the last write began */
+    int64_t timer_at_ns;     /* what `timer` is set to; INT64_MAX: it is not running */
     int64_t stop_by_ns;
     enum stop_step { STOP_NONE, STOP_LEAD, STOP_ANSWERS, STOP_OUTPUT } stopping;
     bool hands_over, signalled, stopped, failed;

@@ -20,7 +20,7 @@ void host_tell_scrubbing(struct real_host *host)
 /* The file `users` is the host's, so the node does not read it. Writing it again undoes any damage, in a mirror too. */
 void host_follow_scrubbing(struct real_host *host)
 {
-    uint64_t passes = node_scrub_status(host->node).counters.passes;
+    uint64_t passes = node_scrub_passes(host->node);
     if (passes != host->scrub_passes_seen)
         front_users_keep_again(host->front);
     host->scrub_passes_seen = passes;

@@ -77,7 +77,9 @@ static void step_noting_demand(struct real_host *host)
 {
     const struct node_counters *counters = node_counters(host->node);
     uint64_t sent = counters->messages_out, writes = real_disk_counters(host->disk)->writes.count;
+    uint64_t reads = counters->reads;
     step(host);
+    host->demand.reads += counters->reads - reads;
     if (host->demand.messages < DEMAND_ERRANDS_MAX && counters->messages_out > sent && writes == host->writes_seen)
         host->demand.messages += follows(host);
     host->writes_seen = writes;
@@ -90,7 +92,8 @@ static int write_log(struct real_host *host)
     uint64_t begun = counters->writes;
     int written = node_write(host->node);
     if (counters->writes > begun) {
-        demand_write_begun(&host->demand);
+        demand_write_begun(&host->demand, counters->groups_written - host->groups_written);
+        host->groups_written = counters->groups_written;
         real_disk_spare_loop(host->disk, demand_is_high(&host->demand));
     }
     stopwatch_lap(&host->watch, WAY_WRITE);

@@ -1,5 +1,6 @@
 /* Markers (marker_internal.h): what a node says, from what its own copies show. A word that is lost costs one round. */
 #include "node/backup/backup_rules.h"
+#include "node/kernel/node_parts.h"
 #include "node/node_members.h"
 #include "node/backup/marker_internal.h"
 #include "protocol/registry.h"
@@ -270,6 +271,19 @@ static void wake_for_round(struct node *node, uint64_t round)
             member_wake(node->members[i]);
 }
 
+/* The last round had all groups, and the next may not begin yet. That is how most turns find it. */
+static bool is_between_rounds(const struct member *first)
+{
+    const struct marking *marking = marking_of(first);
+    return marking->last.phase == MARKER_ENDED && marking->absent.size == 0 && marking->begin_ns > first->node->now_ns;
+}
+
+static bool has_nothing_to_say(const struct member *member)
+{
+    const struct marking *marking = marking_of(member);
+    return marking->last.phase != MARKER_OPEN && !marking->news && member->lanes[0].reserved != 0;
+}
+
 int64_t node_markers_turn(struct node *node)
 {
     struct member *first = node->members[0];
@@ -279,9 +293,16 @@ int64_t node_markers_turn(struct node *node)
     if (marking_of(first)->last.phase == MARKER_OPEN || marking_of(first)->absent.size > 0)
         wake_for_round(node, marking_of(first)->last.round);
     bool all_marked = sees_rounds(first) && all_have_marked(first);
+    bool is_between = is_between_rounds(first);
     uint32_t overdue_groups = 0;
     for (struct member *member = node->awake; member != NULL; member = member->rest.next) {
-        if (!takes_part(member) || !member_is_speaker(member))
+        if (!member_is_speaker(member))
+            continue;
+        if (is_between && has_nothing_to_say(member)) {
+            next_ns = earlier_ns(next_ns, marking_of(first)->begin_ns);
+            continue;
+        }
+        if (!takes_part(member))
             continue;
         int64_t at_ns = INT64_MAX;
         overdue_groups += costly_wait_since_ns(member) < node->now_ns - member_patience_ns(member);

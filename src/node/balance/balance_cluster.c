@@ -153,7 +153,6 @@ static void describe_group(const struct node *node, struct placement_cluster *cl
     bool fits = placement_has(&group.members, leader) || placement_has(&group.planned, leader);
     bool is_measured = figures != NULL ? figures->leader != 0 : !balance_of(node)->active;
     group.leader = fits && (is_measured || group.planned.count > 0) ? leader : 0;
-    group.splitting = directory_reserved_heir(&node->directory, group.number) != NULL;
     uint32_t listed = node_has_transfers(node) ? placement_slots(&group) : group.end_slot;
     group.sheds = group.leader != 0 && figures != NULL &&
                   (figures->sheds || (group.kind == PLACEMENT_SHARD && figures->slots != listed));
@@ -190,6 +189,17 @@ static enum placement_kind kind_of(const struct directory_group *group, bool ten
     return serves && tends ? PLACEMENT_TENDED : PLACEMENT_FIXED;
 }
 
+static void mark_splitting(const struct directory *directory, struct placement_cluster *cluster)
+{
+    for (uint32_t i = 0; i < directory->count; i++) {
+        const struct directory_shard *heir = &directory->groups[i].shard;
+        struct placement_group *parent = heir->standing == SHARD_RESERVED ? placement_group_of(cluster, heir->parent)
+                                                                          : NULL;
+        if (parent != NULL)
+            parent->splitting = true;
+    }
+}
+
 bool node_describe_cluster(const struct node *node, struct heap *heap, struct placement_cluster *out)
 {
     const struct directory *directory = &node->directory;
@@ -217,6 +227,7 @@ bool node_describe_cluster(const struct node *node, struct heap *heap, struct pl
                                                     .kind = kind_of(at, tends),
                                                     .first_slot = at->shard.first_slot,
                                                     .end_slot = at->shard.end_slot});
+    mark_splitting(directory, out);
     describe_goals(node, out);
     return out->group_count > 0 &&
            (!first->role->has_state || kv_groups_keyspace(first->service, first->service_self) != NULL);

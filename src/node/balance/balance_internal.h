@@ -75,6 +75,7 @@ struct watch {
 
 struct balance {
     bool active, leads;
+    bool has_news; /* the last round has changed something, or a message has since */
     int64_t next_ns, ticked_ns, reported_ns, planned_ns;
     uint32_t report_digest, reported_to, repeats_left;
     uint32_t sent_digest; /* of the last table, without its sizes and loads */

@@ -1,6 +1,7 @@
 /* Where the kernel calls the balancer (balance_internal.h). */
 #include "node/balance/balance_internal.h"
 #include "node/balance/balance_rules.h"
+#include "node/kernel/node_parts.h"
 
 enum { PERIOD_MS = 100, LOOK_MS = 50, ROW_NS = 20000 };
 
@@ -66,12 +67,27 @@ static bool is_wanted(const struct node *node)
            (directory_is_sharded(&node->directory) || (node_goal_at(node, 0, &goal) && goal.kind != GOAL_INTENT));
 }
 
+/* A round looks at every group. If the last one found all as it was, an idle node needs the next only for its report.
+ */
+static bool may_skip_round(const struct node *node)
+{
+    const struct balance *balance = balance_of(node);
+    return balance->active && !balance->has_news && node_is_idle(node) &&
+           node->now_ns - balance->ticked_ns < IDLE_REPORT_MS * NS_PER_MS;
+}
+
 /* While the balancer is not wanted it has no timer, and looks again in a turn that happens anyway. */
 static void turn(struct node *node)
 {
     struct balance *balance = balance_of(node);
     if (balance->next_ns > node->now_ns)
         return;
+    if (may_skip_round(node)) {
+        balance->next_ns = earlier_ns(node->now_ns + balance_period_ns(node),
+                                      balance->ticked_ns + IDLE_REPORT_MS * NS_PER_MS);
+        return;
+    }
+    uint32_t table = balance->digest, report = balance->report_digest;
     balance->active = is_wanted(node);
     balance->next_ns = node->now_ns + (balance->active ? balance_period_ns(node) : LOOK_MS * NS_PER_MS);
     bool leads = balance->active && node->members[0]->orderer == node->options->id;
@@ -85,6 +101,8 @@ static void turn(struct node *node)
     if (balance->active)
         balance_site_turn(node);
     balance->ticked_ns = node->now_ns;
+    balance->has_news = balance->digest != table || balance->report_digest != report ||
+                        (balance->cramped_ns > 0 && !balance->disk_is_full) || (leads && balance->planned_for == 0);
 }
 
 static int64_t next_ns(const struct node *node)

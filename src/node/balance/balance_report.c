@@ -109,14 +109,17 @@ static bool finds_lag(const struct member *member, bool leads)
 {
     const struct node *node = member->node;
     struct counted *counted = member->parts[PART_balance];
-    struct node_group_status status;
+    struct member_status status;
     struct roster roster;
-    if (member_level(node->members[0]) < LEVEL_TOLERANCE || !node_group_status(node, member->spec->group, &status))
+    bool rests = member->rest.state == REST_RESTS; /* then all members have everything */
+    if (rests || !leads)
+        counted->marked_index = counted->due_index = 0;
+    if (rests || member_level(node->members[0]) < LEVEL_TOLERANCE)
         return false;
+    member_status(member, &status);
     if (leads)
-        return leaves_others_behind(member, status.member.commit_index, counted);
-    counted->marked_index = counted->due_index = 0;
-    return (!status.member.voter || status.member.doubts) && node_roster(node, member->spec->group, &roster) &&
+        return leaves_others_behind(member, status.commit_index, counted);
+    return (!status.voter || status.doubts) && node_roster(node, member->spec->group, &roster) &&
            roster_has(&roster, node->options->id, SEAT_MEMBER);
 }
 

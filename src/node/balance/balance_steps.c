@@ -5,6 +5,7 @@ enum {
     ORDER_AGAIN_MS = 1500, /* if nothing has come of an order */
     FRESH_MS = 700,        /* for which a new leader stays */
     LOOK_AGAIN_MS = 2000,  /* although no input seems to have changed */
+    IDLE_MS_A_GROUP = 8,   /* by which that is longer at an idle node */
 };
 
 /* ---- at the leader of the group ---- */
@@ -236,7 +237,8 @@ void balance_plan(struct node *node)
     struct balance *balance = balance_of(node);
     uint64_t inputs = balance->digest + node_group_changes(node) + node_roster_changes(node) +
                       node->members[0]->state_index;
-    if ((inputs == balance->planned_for && node->now_ns - balance->planned_ns < LOOK_AGAIN_MS * NS_PER_MS) ||
+    int64_t again_ms = LOOK_AGAIN_MS + (node_is_idle(node) ? (int64_t)balance->group_count * IDLE_MS_A_GROUP : 0);
+    if ((inputs == balance->planned_for && node->now_ns - balance->planned_ns < again_ms * NS_PER_MS) ||
         !balance_transfers_show(node))
         return;
     struct placement_cluster cluster;

@@ -17,9 +17,8 @@ enum {
 
 /* ---- rows ---- */
 
-bool node_row_append(struct buffer *out, const struct node_figures *row)
+static void node_row_store(uint8_t bytes[NODE_ROW_SIZE], const struct node_figures *row)
 {
-    uint8_t bytes[NODE_ROW_SIZE];
     store_u32(bytes, row->node);
     bytes[4] = (uint8_t)row->health;
     bytes[5] = row->disk_is_full;
@@ -30,6 +29,12 @@ bool node_row_append(struct buffer *out, const struct node_figures *row)
     store_u64(bytes + 32, row->split_capacity_bytes);
     store_u64(bytes + 40, row->surplus_bytes);
     memcpy(bytes + 48, row->zone, ZONE_SIZE);
+}
+
+bool node_row_append(struct buffer *out, const struct node_figures *row)
+{
+    uint8_t bytes[NODE_ROW_SIZE];
+    node_row_store(bytes, row);
     return buffer_append(out, bytes, sizeof bytes);
 }
 
@@ -128,6 +133,7 @@ void balance_hears_table(struct node *node, const struct balance_rows *table)
     struct span rest = table->rows;
     if (table->node_count == 0) {
         balance->reported_to = 0;
+        balance->has_news = true;
         return;
     }
     const uint8_t *row = table->node_count <= BALANCE_NODES_MAX
@@ -213,6 +219,11 @@ void balance_hears_report(struct node *node, uint32_t from, const struct balance
     struct reporter *reporter = row != NULL && load_u32(row) == from ? reporter_of(node, from) : NULL;
     if (reporter == NULL)
         return;
+    uint8_t before[NODE_ROW_SIZE];
+    node_row_store(before, &reporter->figures);
+    balance_of(node)->has_news |= !reporter->heard || reporter->digest != report->digest ||
+                                  memcmp(before, row, sizeof before) != 0 ||
+                                  !span_equal(buffer_span(&reporter->groups), rest);
     *reporter = (struct reporter){node_row(row), node->now_ns, node->now_ns, true, report->digest, reporter->groups};
     buffer_clear(&reporter->groups);
     if (rest.size > 0)

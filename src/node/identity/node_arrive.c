@@ -459,6 +459,8 @@ static bool member_waits(const struct node *node, struct text *out)
         const struct member *member = node->members[i];
         struct member_status status;
         struct member_progress progress;
+        if (member->rest.state == REST_RESTS) /* it has all that its group has */
+            continue;
         member_status(member, &status);
         if ((status.voter && !status.doubts) || !member->role->has_state)
             continue;

@@ -105,6 +105,8 @@ bool member_rest_ignores(const struct member *member, const struct peer *from, c
 void member_rest_message(struct member *member, struct peer *from, struct span body);
 /* Is that node there, by what nodes say to each other in any case? */
 bool member_hears_node(const struct member *member, uint32_t id);
+/* Has nothing happened for a while, so that periodic looks at all members may be rarer? */
+bool node_is_idle(const struct node *node);
 /* Between a turn's messages and its timers. */
 void node_rest_turn(struct node *node);
 int64_t node_rest_next_ns(const struct node *node);

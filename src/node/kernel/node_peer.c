@@ -138,7 +138,7 @@ void member_tell_peer(struct member *member, uint32_t peer, enum peer_state stat
 void node_tell_members(struct node *node, uint32_t peer, enum peer_state state)
 {
     for (uint32_t i = 0; i < node->member_count; i++) member_tell_peer(node->members[i], peer, state);
-    node->patrol_ns = node->now_ns;
+    node->patrol_ns = node->active_ns = node->now_ns;
     node_wake_parts(node);
     PARTS_CALL(peer_hint, node, peer, state);
 }

@@ -10,6 +10,9 @@
  * to expire, the log wants a checkpoint. So only work that cannot wait for it calls member_wake, and when a node
  * dies, the groups that have requests elect before the thousand that have none.
  *
+ * A node is *idle* when all its members but the first have rested for a while, and nothing has happened in that one or
+ * with the other nodes. The patrol then goes slower, since all that it can find is a deadline.
+ *
  * Between its heartbeats a member that is awake is mostly *calm*, and passed over too: a turn costs what happens in it.
  */
 #include "base/hash.h"
@@ -21,6 +24,8 @@ enum {
     PATROL_MS = 250,     /* for all members */
     PATROL_MEMBERS = 32, /* at a time */
     REFUSED_MS = 1000,   /* until REST is said again */
+    IDLE_AFTER_MS = 2000,
+    IDLE_PATROL_MS = 750, /* less than the time that ticks_soon looks ahead */
 };
 
 enum rest_word { WORD_REST, WORD_CANNOT, WORD_AWAKE };
@@ -175,10 +180,14 @@ static void begin(struct member *member)
         node->patrol_ns = node->now_ns + PATROL_MS * NS_PER_MS;
 }
 
+static uint64_t activity_of(const struct member *member)
+{
+    return member->state_index + member->view_number + member->lanes[0].next_number + member->lanes[1].next_number;
+}
+
 static void note_activity(struct member *member)
 {
-    uint64_t seen = member->state_index + member->view_number + member->lanes[0].next_number +
-                    member->lanes[1].next_number;
+    uint64_t seen = activity_of(member);
     int64_t calm_ns = member->node->now_ns + member->spec->tuning.heartbeat_ns;
     if (seen == member->rest.seen)
         return;
@@ -277,11 +286,20 @@ void member_rest_message(struct member *member, struct peer *from, struct span b
     }
 }
 
+bool node_is_idle(const struct node *node)
+{
+    return node->resting_count > 0 && node->now_ns - node->active_ns >= IDLE_AFTER_MS * NS_PER_MS;
+}
+
 static void patrol(struct node *node)
 {
     uint32_t count = node->member_count, piece = count < PATROL_MEMBERS ? count : PATROL_MEMBERS;
-    node->patrol_ns = node->now_ns + PATROL_MS * NS_PER_MS * piece / count;
-    uint64_t heard = nodes_heard(node);
+    uint64_t heard = nodes_heard(node), activity = heard + activity_of(node->awake);
+    if (activity != node->activity)
+        node->active_ns = node->now_ns;
+    node->activity = activity;
+    int64_t round_ms = node_is_idle(node) ? IDLE_PATROL_MS : PATROL_MS;
+    node->patrol_ns = node->now_ns + earlier_ns(round_ms * NS_PER_MS * piece / count, PATROL_MS * NS_PER_MS);
     for (uint32_t i = 0; i < piece; i++) {
         struct member *member = node->members[node->patrolled++ % count];
         member_close_unserved(member);
@@ -295,6 +313,8 @@ static void patrol(struct node *node)
 
 void node_rest_turn(struct node *node)
 {
+    if (node->awake->rest.next != NULL)
+        node->active_ns = node->now_ns;
     for (struct member **link = &node->awake->rest.next; *link != NULL;) {
         if (!member_stays_calm(*link))
             consider(*link);

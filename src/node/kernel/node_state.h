@@ -556,6 +556,8 @@ struct node {
     uint8_t memory;        /* enum node_memory, as node_memory has last found it */
     bool memory_is_scarce; /* checkpoints should hurry, since old versions of the data take memory */
     int64_t patrol_ns;
+    uint64_t activity; /* a sum that changes with anything that a resting member may have to hear of, */
+    int64_t active_ns; /* and when it last did, or a member beside the first was awake (node_rest.c) */
     struct idle_parts idle;
     int64_t idle_until_ns;             /* then the parts are woken, for the node and for all members */
     uint64_t idle_from_turn;           /* they are not asked before this one */

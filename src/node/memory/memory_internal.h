@@ -8,7 +8,7 @@
 
 /* Everything by which a group's grant can come to need attention. */
 struct grant_inputs {
-    uint64_t updates, state_index, instance, heap_used, node_heap_bytes, maxmemory, checkpoints_open;
+    uint64_t state_index, executed_index, instance, heap_used, node_heap_bytes, maxmemory, checkpoints_open;
 };
 
 struct member_grant {

@@ -284,8 +284,8 @@ static void decide(struct member *member)
 static struct grant_inputs inputs_of(const struct member *member)
 {
     const struct node *node = member->node;
-    return (struct grant_inputs){.updates = node->counters.updates,
-                                 .state_index = member->state_index,
+    return (struct grant_inputs){.state_index = member->state_index,
+                                 .executed_index = member_executed_index(member),
                                  .instance = member->spec->instance,
                                  .heap_used = heap_used(member->service_heap),
                                  .node_heap_bytes = grants_of(node)->heap_bytes,
@@ -305,7 +305,7 @@ void member_grant_turn(struct member *member)
     /* Half of the heap is freed after a split. That goes back in small steps, since clients wait for each. */
     uint64_t idle_bytes = 8 * MIB + (state->has_surplus ? 0 : inputs.heap_used / 8);
     heap_trim_above(member->service_heap, smaller(node_idle_bytes_max(member->node->options), idle_bytes));
-    /* Turns that only read end here. */
+    /* Turns in which it has executed no update end here. */
     if (state->settled && state->lower_to == 0 && state->frees_below == 0 && !state->has_surplus &&
         state->cap_look_ns == 0 && memcmp(&inputs, &state->inputs, sizeof inputs) == 0)
         return;

@@ -18,9 +18,9 @@ enum {
 
 uint64_t member_duplicate_bytes(const struct member *member)
 {
-    uint64_t bytes = 0, data = data_of(member);
+    uint64_t bytes = 0;
     FOR_PARTS_WITH(duplicate_bytes, bytes += part->duplicate_bytes(member));
-    return smaller(bytes, data);
+    return bytes > 0 ? smaller(bytes, data_of(member)) : 0;
 }
 
 static uint64_t surplus_of(const struct member *member)

@@ -57,6 +57,11 @@ static uint64_t left_compared(const struct node *node)
     return scrub_of(node)->reading.is_asked || least == UINT64_MAX ? 0 : least;
 }
 
+uint64_t node_scrub_passes(const struct node *node)
+{
+    return scrub_of(node)->counters.passes;
+}
+
 struct scrub_status node_scrub_status(const struct node *node)
 {
     const struct scrub *scrub = scrub_of(node);

@@ -2,6 +2,7 @@
 #include "service/kv/kv_plain.h"
 
 #include "service/kv/kv_meter.h"
+#include "service/kv/shard/kv_shard.h"
 
 /* Such a value fits the smallest room for an answer (kv_room.h), and such a command does not make its group busy. */
 enum { KEY_SIZE_MAX = 1024, VALUE_SIZE_MAX = 4096 };
@@ -12,9 +13,9 @@ _Static_assert(KV_STEPS_A_KEY + KEY_SIZE_MAX / 8 + VALUE_SIZE_MAX / KV_BYTES_A_S
 static bool is_quiet(const struct kv *kv, const struct delivery *delivery)
 {
     int64_t busy_until_ns = delivery->read ? kv->meter.read_busy_until_ns : kv->meter.busy_until_ns;
-    return (delivery->level == 0 || delivery->level >= LEVEL_BOUNDS) && !kv->shard.has_range && !kv->tx.gated &&
-           kv->settings[KV_POLICY] == POLICY_NOEVICTION && kv->settings[KV_EVENTS] == 0 && kv->telling.wanted == 0 &&
-           busy_until_ns <= delivery->time_ns && (delivery->read || kv->waiting.count == 0);
+    return (delivery->level == 0 || delivery->level >= LEVEL_BOUNDS) && kv->shard.transfer.number == 0 &&
+           !kv->tx.gated && kv->settings[KV_POLICY] == POLICY_NOEVICTION && kv->settings[KV_EVENTS] == 0 &&
+           kv->telling.wanted == 0 && busy_until_ns <= delivery->time_ns && (delivery->read || kv->waiting.count == 0);
 }
 
 static bool get(struct kv *kv, const struct spot *spot, struct buffer *reply)
@@ -71,7 +72,8 @@ bool kv_plain_execute(struct kv *kv, const struct delivery *delivery, struct buf
     struct span rest = command->arguments, key, value;
     bool is_plain = delivery->read ? command->op == OP_GET && command->argc == 1
                                    : command->op == OP_SET && command->argc == 2;
-    if (!is_plain || !is_quiet(kv, delivery) || !argument_next(&rest, &key) || key.size > KEY_SIZE_MAX)
+    if (!is_plain || !is_quiet(kv, delivery) || !argument_next(&rest, &key) || key.size > KEY_SIZE_MAX ||
+        (kv->shard.has_range && kv_shard_is_foreign(kv, key)))
         return false;
     kv->pool.usage = (struct item_usage){0};
     kv->change_counted = false;

@@ -5,6 +5,7 @@
 #include "service/kv/kv_bound.h"
 #include "service/kv/kv_room.h"
 #include "service/kv/kv_test.h"
+#include "service/kv/shard/kv_shard.h"
 
 enum { STEPS = 20000, KEYS = 40, LINE_SIZE = 8192 };
 static const uint32_t MEMBERS[] = {1};
@@ -60,8 +61,8 @@ static void go_on_with_checkpoint(struct kv_test *t, int step, struct buffer *ou
     kv_service.checkpoint_end(t->kv);
 }
 
-/* Returns how many writes were refused for lack of memory. */
-static int compare_paths(uint64_t bytes_max, uint64_t granted, uint32_t work_factor)
+/* Returns how many writes were refused for lack of memory. The group owns the slots before `end_slot`. */
+static int compare_paths(uint64_t bytes_max, uint64_t granted, uint32_t work_factor, uint32_t end_slot)
 {
     struct kv_test *both[2] = {start(bytes_max, granted, work_factor), start(bytes_max, granted, work_factor)};
     struct buffer saved[2] = {{.heap = both[0]->other}, {.heap = both[1]->other}};
@@ -70,6 +71,8 @@ static int compare_paths(uint64_t bytes_max, uint64_t granted, uint32_t work_fac
     int refused = 0;
     random_seed(&random, test_seed("kv_plain_test"));
     both[1]->notices_wanted = WANTS_KEYS;
+    for (int i = 0; i < 2; i++)
+        kv_shard_assign(both[i]->kv, 0, 0, end_slot);
     for (int step = 1; step < STEPS; step++) {
         draw_line(&random, line);
         uint64_t dice = random_u64(&random);
@@ -96,20 +99,26 @@ static int compare_paths(uint64_t bytes_max, uint64_t granted, uint32_t work_fac
 static void both_paths_do_the_same(void **state)
 {
     (void)state;
-    assert_int_equal(compare_paths(0, 0, 1), 0);
+    assert_int_equal(compare_paths(0, 0, 1, SLOT_COUNT), 0);
+}
+
+static void both_paths_do_the_same_in_a_shard(void **state)
+{
+    (void)state;
+    assert_int_equal(compare_paths(0, 0, 1, SLOT_COUNT / 2), 0);
 }
 
 static void both_paths_refuse_the_same_writes(void **state)
 {
     (void)state;
-    assert_true(compare_paths(60000, 0, 1) > 0);
-    assert_true(compare_paths(0, 60000, 1) > 0);
+    assert_true(compare_paths(60000, 0, 1, SLOT_COUNT) > 0);
+    assert_true(compare_paths(0, 60000, 1, SLOT_COUNT) > 0);
 }
 
 static void both_paths_count_the_same_work_in_a_busy_group(void **state)
 {
     (void)state;
-    assert_int_equal(compare_paths(0, 64 << 20, 20000), 0);
+    assert_int_equal(compare_paths(0, 64 << 20, 20000, SLOT_COUNT), 0);
 }
 
 static bool takes_short_path(struct kv_test *t, const char *line)
@@ -129,9 +138,12 @@ static void only_plain_commands_take_the_short_path(void **state)
     assert_true(takes_short_path(t, "SET a 1") && takes_short_path(t, "SET a 2") && takes_short_path(t, "GET a"));
     assert_false(takes_short_path(t, "SET a 3 NX") || takes_short_path(t, "SET list 1") ||
                  takes_short_path(t, "GET list") || takes_short_path(t, "GET a b"));
+    kv_shard_assign(t->kv, 0, 0, SLOT_COUNT / 2); /* it has b, and not a */
+    assert_true(takes_short_path(t, "SET b 2") && takes_short_path(t, "GET b"));
+    assert_false(takes_short_path(t, "SET a 3") || takes_short_path(t, "GET a"));
     t->notices_wanted = WANTS_KEYS;
-    expect(t, "GET a", "$1|2|");
-    assert_false(takes_short_path(t, "GET a"));
+    expect(t, "GET b", "$1|2|");
+    assert_false(takes_short_path(t, "GET b"));
     kv_test_free(t);
 }
 
@@ -139,6 +151,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(both_paths_do_the_same),
+        cmocka_unit_test(both_paths_do_the_same_in_a_shard),
         cmocka_unit_test(both_paths_refuse_the_same_writes),
         cmocka_unit_test(both_paths_count_the_same_work_in_a_busy_group),
         cmocka_unit_test(only_plain_commands_take_the_short_path),

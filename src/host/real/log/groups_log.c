@@ -22,7 +22,7 @@ enum {
     SHORT_S = 1,       /* for which too few members are reached before the quorum counts as lost */
     START_S = 3,       /* the same before the first leader, while the nodes still connect */
     NO_LEADER_S = 5,   /* after which an election is worth a warning */
-    GROUPS_PER_MS = 4, /* a node with many groups looks at them less often */
+    GROUPS_PER_MS = 1, /* a node with many groups looks at them less often */
 };
 
 static const struct {

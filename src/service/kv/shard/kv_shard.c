@@ -171,13 +171,17 @@ struct shard_pointer shard_refusal_pointer(struct span answer)
     return (struct shard_pointer){numbers[0], numbers[1], numbers[2]};
 }
 
-static bool is_foreign(void *context, struct span key)
+bool kv_shard_is_foreign(const struct kv *kv, struct span key)
 {
-    const struct kv *kv = context;
     bool is_own = kv_shard_owns(&kv->shard, key) ||
                   (rule_is_off(kv->spec, TRANSFER_NOT_CLOSED) && kv_shard_has(&kv->shard, key, slot_of_key(key)));
     return !is_own ||
            (kv->directory != NULL && kv->directory->prefix_count > 0 && directory_owner(kv->directory, key) != NULL);
+}
+
+static bool is_foreign(void *context, struct span key)
+{
+    return kv_shard_is_foreign(context, key);
 }
 
 bool kv_shard_refuses(struct kv_call *call, const struct command *command)

@@ -46,6 +46,8 @@ void kv_shard_settle_splits(struct kv *kv, uint32_t heir_max);
 enum { SHARD_REFUSAL_SIZE = sizeof SHARD_REFUSAL + 20 };
 /* The answer to a command with that key, which the shard does not own. */
 struct span kv_shard_refusal(const struct kv *kv, struct span key, char out[SHARD_REFUSAL_SIZE]);
+/* Must the shard refuse the present delivery, if it has that key? */
+bool kv_shard_is_foreign(const struct kv *kv, struct span key);
 /* If the command has a key that the shard does not own, this answers with a refusal and returns true. */
 bool kv_shard_refuses(struct kv_call *call, const struct command *command);
 
