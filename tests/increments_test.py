@@ -12,11 +12,12 @@ from support.resp import Client, ask
 from support.waiting import make_nodes_patient, until
 
 KEYS, VALUE_BYTES = 500, 10000  # enough data for increments
+FIELDS = 1000  # of a hash that an increment must not hold whole
 WHOLE_BYTES_MIN = (KEYS - 10) * VALUE_BYTES
 ASKED = ["DBSIZE", "GET key:0", "GET key:1", "GETRANGE key:2 0 2", "PEXPIRETIME key:3", "EXISTS key:4",
-         f"STRLEN key:{KEYS - 1}", "LRANGE list 0 -1"]
+         f"STRLEN key:{KEYS - 1}", "LRANGE list 0 -1", "HLEN hash", "HGET hash 0", "HGET hash 7", "HSTRLEN hash 999"]
 FAR_MS = 4102444800000
-FOUND = [KEYS - 1, "new", None, "\0x\0", FAR_MS, 0, VALUE_BYTES, ["a", "b"]]
+FOUND = [KEYS, "new", None, "\0x\0", FAR_MS, 0, VALUE_BYTES, ["a", "b"], FIELDS - 1, "new", None, 1000]
 
 
 def files(node):
@@ -40,6 +41,7 @@ def change(client):
     """And enough log that a member which misses this needs a checkpoint."""
     assert client("SET key:0 new", "DEL key:1", "SETRANGE key:2 1 x", f"PEXPIREAT key:3 {FAR_MS}", "PEXPIRE key:4 1",
                   "RPUSH list b") == ["OK", 1, VALUE_BYTES, 1, 1, 2]
+    assert client("HSET hash 0 new", "HDEL hash 7") == [0, 1]
     for _ in range(12):
         assert client(["SET", "pad", bytes(250000)]) == "OK"
     assert client("DEL pad ready:1 ready:2 ready:3") == 4
@@ -60,6 +62,7 @@ def main(folder):
         first, second, third = cluster.nodes
         client = Client(first.port)
         client(*(f"SETRANGE key:{number} {VALUE_BYTES - 1} x" for number in range(KEYS)), "RPUSH list a")
+        client(*(["HSET", "hash", str(number), bytes(1000)] for number in range(FIELDS)))
         third.kill()
         for node in first, second:
             until("the others serve", lambda port=node.port: ask(port, "SET", "ready:1", "1") == "OK")

@@ -84,6 +84,7 @@ static const struct exhibit_need needs[] = {
     {"ack-before-sync", "RAFT-[1-8D]|DIGEST|PROGRESS|WHOLE", MISSED_IN_RUNS},
     {"sessions-not-kept", "DIGEST|RAFT-8", MISSED_IN_RUNS},
     {"overwrite-forgotten", "DIGEST|RAFT-8", MISSED_IN_RUNS},
+    {"shift-forgotten", "DIGEST|RAFT-8|START|STOP", MISSED_IN_RUNS},
     {"deletion-forgotten", "START|STOP", MISSED_IN_RUNS},
     {"own-clock", "TIME", MISSED_IN_RUNS},
     {"bound-stays", "CLOCK", MISSED_IN_RUNS},

@@ -21,7 +21,8 @@
  *  10   shards; incremental checkpoints; scrubbing; read replicas, consistency levels and leased reads
  *  11   the cluster's settings and the failures that it shall survive are stored once; each service has a reserve of
  *       memory; large work goes in steps; MQTT sessions have owners; routes pass on whatever a function returns;
- *       keys move between running shards by transfers; scripts may use the keys of any shards
+ *       keys move between running shards by transfers; scripts may use the keys of any shards; an incremental
+ *       checkpoint leaves the unchanged parts of large values to its base
  *
  * A directory that holds anything above level 1 says so in its identity, which an older build refuses. */
 #ifndef LOCKSTEP_CONTRACT_LEVEL_H
@@ -62,6 +63,7 @@ enum {
     LEVEL_LOOKOUTS = 11,           /* a new element wakes one of the clients that wait over several shards */
     LEVEL_MANY_USERS = 11,         /* up to 64 MiB of users, whose changes are listed; etcd's roles */
     LEVEL_FLEETS = 11,             /* MQTT sessions are managed, and outlast a planned restart */
+    LEVEL_RUNS = 11,               /* an increment refers to runs of a large value's items in its base */
     LEVEL_NEWEST = 11,
 };
 

@@ -109,6 +109,23 @@ size_t items_lodging_size(const struct items *items);
 void items_lodge(struct items *items, struct item_node *place);
 enum { ITEMS_LODGING_ALIGNMENT = 4 };
 
+/* True when the row has more than one block. */
+bool items_is_tree(const struct items *items);
+
+/* A block of items can be given a *label*, a number that it keeps until any of its items changes. All rows that share
+ * the block see it. Blocks and labels are layout: they differ between members, and using them counts as no work. */
+struct items_block {
+    uint64_t count; /* of its items */
+    uint64_t label;
+};
+#define ITEMS_NO_LABEL UINT64_MAX
+
+/* The block that has the item of that rank; and the one that has that byte, below items_bytes. */
+struct items_block items_block_at(const struct items *items, uint64_t rank);
+struct items_block items_block_at_byte(const struct items *items, uint64_t offset);
+/* Labels the block that has the item of that rank. The row must not lodge. */
+void items_label(const struct items *items, uint64_t rank, uint64_t label);
+
 /* Stands between two items. A step costs O(1). */
 struct items_cursor {
     uint64_t rank; /* of the item behind it */

@@ -3,9 +3,10 @@
  * A B+-tree whose branches count what is below each child, with counted references and copying along the path of a
  * write (Rodeh, "B-trees, shadowing, and clones", ACM TOS 2008). No node is empty, and all leaves are equally deep.
  *
- *     leaf = struct item_leaf | u16 offset of each item | items        item = size of the key (LEB128), key, value
+ *     leaf = struct item_leaf | u16 offset of each item | items | u64 label
+ *     item = size of the key (LEB128), key, value
  *
- * A leaf is over LEAF_BYTES only if it has one item.
+ * A leaf is over LEAF_BYTES only if it has one item. One that lodges has no room for a label.
  *
  * A search should not visit the children that it passes over, since each visit misses the cache. So a branch has eight
  * bytes of each child's first key. Where those keys all begin alike, as paths do, it stores that *stem* once, and the
@@ -24,9 +25,10 @@ enum {
 };
 
 struct item_node {
-    uint32_t users;  /* 0: a leaf that lodges */
-    uint16_t count;  /* items or children */
-    uint16_t height; /* 0: a leaf */
+    uint32_t users; /* 0: a leaf that lodges */
+    uint16_t count; /* items or children */
+    uint8_t height; /* 0: a leaf */
+    bool is_labelled;
 };
 
 struct item_leaf {
@@ -88,6 +90,17 @@ static inline uint64_t bytes_below(const struct item_node *node)
 static inline uint8_t *leaf_data(struct item_leaf *leaf)
 {
     return (uint8_t *)(leaf->offsets + leaf->node.count);
+}
+
+/* For a leaf that does not lodge, and has so many bytes below it. */
+static inline size_t leaf_block_size(uint64_t bytes)
+{
+    return sizeof(struct item_leaf) + bytes + sizeof(uint64_t);
+}
+
+static inline uint8_t *leaf_label(struct item_leaf *leaf)
+{
+    return leaf_data(leaf) + leaf->size;
 }
 
 /* `place` may be the count. */

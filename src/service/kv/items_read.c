@@ -188,12 +188,48 @@ bool items_previous(struct items_cursor *cursor, struct item *out)
     return true;
 }
 
+bool items_is_tree(const struct items *items)
+{
+    return items->root != NULL && items->root->height > 0;
+}
+
+static struct items_block block_of(const struct item_node *leaf)
+{
+    return (struct items_block){leaf->count, leaf->is_labelled ? load_u64(leaf_label(as_leaf(leaf))) : ITEMS_NO_LABEL};
+}
+
+struct items_block items_block_at(const struct items *items, uint64_t rank)
+{
+    return block_of(leaf_at(items->root, &rank));
+}
+
+struct items_block items_block_at_byte(const struct items *items, uint64_t offset)
+{
+    const struct item_node *node = items->root;
+    invariant(offset < bytes_below(node), "ITEMS an offset lies in its row");
+    while (node->height > 0) {
+        const struct item_child *child = as_branch(node)->children;
+        for (; offset >= child->bytes; child++)
+            offset -= child->bytes;
+        node = child->node;
+    }
+    return block_of(node);
+}
+
+void items_label(const struct items *items, uint64_t rank, uint64_t label)
+{
+    struct item_leaf *leaf = as_leaf(leaf_at(items->root, &rank));
+    invariant(leaf->node.users > 0, "ITEMS a row that lodges gets no label");
+    store_u64(leaf_label(leaf), label);
+    leaf->node.is_labelled = true;
+}
+
 static void check(const struct item_node *node)
 {
     invariant(node->users > 0 && node->count > 0, "ITEMS a node is used, and not empty");
     if (node->height == 0) {
         invariant(node->count == 1 || bytes_below(node) <= LEAF_BYTES, "ITEMS a large item is alone in its leaf");
-        invariant(sizeof(struct item_leaf) + bytes_below(node) <= heap_size_of(node), "ITEMS a leaf fits its block");
+        invariant(leaf_block_size(bytes_below(node)) <= heap_size_of(node), "ITEMS a leaf fits its block");
         return;
     }
     uint64_t count = 0, bytes = 0;

@@ -53,7 +53,7 @@ static void *resize(struct item_pool *pool, void *block, size_t size)
 static struct item_node *unshare(struct item_pool *pool, struct item_node *node)
 {
     size_t size = node->height == 0 ? sizeof(struct item_leaf) + bytes_below(node) : sizeof(struct item_branch);
-    struct item_node *copy = resize(pool, NULL, size);
+    struct item_node *copy = resize(pool, NULL, node->height == 0 ? leaf_block_size(bytes_below(node)) : size);
     memcpy(copy, node, size);
     copy->users = 1;
     for (size_t i = 0; copy->height > 0 && i < copy->count; i++)
@@ -62,10 +62,13 @@ static struct item_node *unshare(struct item_pool *pool, struct item_node *node)
     return copy;
 }
 
-/* A node that may be written to. */
+/* A node that may be written to. Every change of a leaf begins here, so this is where it loses its label. */
 static inline struct item_node *own(struct item_pool *pool, struct item_node *node)
 {
-    return node->users == 1 ? node : unshare(pool, node);
+    if (node->users != 1)
+        node = unshare(pool, node);
+    node->is_labelled = false;
+    return node;
 }
 
 struct items items_copy(const struct items *items)
@@ -94,6 +97,7 @@ void items_lodge(struct items *items, struct item_node *place)
 {
     memcpy(place, items->root, items_lodging_size(items));
     place->users = 0;
+    place->is_labelled = false;
     items_clear(items);
 }
 
@@ -120,7 +124,7 @@ static inline void offsets_move(uint16_t *to, const uint16_t *from, size_t count
 static struct item_leaf *leaf_open(struct item_pool *pool, struct item_node *node, size_t place, size_t count,
                                    size_t size)
 {
-    size_t wider = count * sizeof(uint16_t), block_size = sizeof(struct item_leaf) + bytes_below(node) + wider + size;
+    size_t wider = count * sizeof(uint16_t), block_size = leaf_block_size(bytes_below(node) + wider + size);
     struct item_leaf *leaf = node == NULL ? NULL : as_leaf(own(pool, node));
     if (leaf == NULL || heap_size_of(leaf) < block_size)
         leaf = resize(pool, leaf, block_size);
@@ -148,7 +152,7 @@ static struct item_node *leaf_erase(struct item_pool *pool, struct item_node *no
     memmove(leaf_data(leaf), data, begin);
     memmove(leaf_data(leaf) + begin, data + end, leaf->size - end);
     leaf->size -= (uint32_t)(end - begin);
-    size_t block_size = sizeof *leaf + bytes_below(&leaf->node);
+    size_t block_size = leaf_block_size(bytes_below(&leaf->node));
     if (heap_size_of(leaf) <= block_size + block_size / 4 + HEAP_ALIGNMENT)
         return &leaf->node;
     struct item_node *smaller = memcpy(resize(pool, NULL, block_size), leaf, block_size);
@@ -220,7 +224,7 @@ static struct pieces leaf_insert(struct item_pool *pool, struct item_node *node,
 static struct item_branch *branch_create(struct item_pool *pool, unsigned height)
 {
     struct item_branch *branch = resize(pool, NULL, sizeof *branch);
-    *branch = (struct item_branch){.node = {.users = 1, .height = (uint16_t)height}};
+    *branch = (struct item_branch){.node = {.users = 1, .height = (uint8_t)height}};
     return branch;
 }
 

@@ -194,6 +194,7 @@ static void advance(struct kv *kv, const struct delivery *delivery)
 {
     kv->index = delivery->index;
     kv->typed = is_typed(delivery);
+    kv->leaves_runs = delivery->level == 0 || delivery->level >= LEVEL_RUNS;
     kv->tx.released = false;
     kv->tx.sweeps = kv->tx.busy && delivery->time_ns >= tx_next_sweep_ns(kv);
     if (delivery->time_ns > kv->now_ns) {

@@ -3,6 +3,8 @@
 
 #include <stddef.h>
 
+#include "base/compare.h"
+
 enum { RANGES_A_KEY = 4, WORD_BITS = 64, PAGE_BITS = 15, PAGE_RANGES = 1 << PAGE_BITS };
 
 static uint64_t range_count(const struct changes *changes)
@@ -87,11 +89,11 @@ bool changes_next(const struct changes *changes, uint64_t *range)
 }
 
 /* Keys that have not changed lie in marked ranges as often as any hash does. */
-uint64_t changes_unchanged_bytes(const struct changes *changes)
+uint64_t changes_unchanged_bytes(const struct changes *changes, uint64_t apart)
 {
     enum { SHARE_BITS = 16 };
     if (changes->pages == NULL)
         return 0;
     uint64_t unmarked_share = (range_count(changes) - changes->marked) << SHARE_BITS >> changes->bits;
-    return changes->kept_bytes * unmarked_share >> SHARE_BITS;
+    return beyond(changes->kept_bytes, apart) * unmarked_share >> SHARE_BITS;
 }

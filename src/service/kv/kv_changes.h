@@ -55,7 +55,7 @@ void changes_fetch(const struct changes *changes, uint64_t range);
 /* Moves `range` on to the first marked one that is not before it. False: there is none. */
 bool changes_next(const struct changes *changes, uint64_t *range);
 
-/* About how much of the database an increment would leave to the base. */
-uint64_t changes_unchanged_bytes(const struct changes *changes);
+/* About how much of the database an increment would leave to the base, without `apart` bytes of `kept_bytes`. */
+uint64_t changes_unchanged_bytes(const struct changes *changes, uint64_t apart);
 
 #endif

@@ -10,15 +10,18 @@
  * A row is written in pieces too, from a copy, which costs nothing.
  *
  * An increment is the same walk through the marked ranges alone (kv_changes.h). A range that is marked while it runs
- * may be among them, with its entries as they were at the beginning, which does no harm.
+ * may be among them, with its entries as they were at the beginning, which does no harm. Of a large value it writes
+ * only the blocks that the base lacks (kv_base_rows.h).
  *
  * Old versions stay until the checkpoint ends, at worst as much as the data. A member that has no memory for them gives
  * its checkpoint up (kv_make_room), and its node begins another later. */
 #include "base/panic.h"
+#include "service/kv/kv_base_rows.h"
+#include "service/kv/kv_rules.h"
 #include "service/kv/kv_state.h"
 #include "service/kv/transfer/transfer_outflow.h"
 
-enum { WALK_ENTRIES_MAX = 1024, WALK_RANGES_MAX = 256 }; /* looked at in one call */
+enum { WALK_ENTRIES_MAX = 1024, WALK_RANGES_MAX = 256, WALK_BLOCKS_MAX = 1024 }; /* looked at in one call */
 enum { STRING_PIECE_BYTES = 64 << 10 };
 
 void kv_checkpoint_begin(void *self)
@@ -28,6 +31,7 @@ void kv_checkpoint_begin(void *self)
     kv->checkpoint = (struct kv_checkpoint){
         .running = true,
         .typed = kv->typed,
+        .leaves_runs = kv->leaves_runs,
         .index = kv->index,
         .now_ns = kv->now_ns,
         .busy_until_ns = kv->meter.busy_until_ns,
@@ -48,10 +52,12 @@ bool kv_checkpoint_begin_base(void *self)
 {
     struct kv *kv = self;
     kv_checkpoint_begin(kv);
+    kv->checkpoint.is_base = true;
     for (uint32_t db = 0; db < KV_ALL_DATABASES; db++) {
         struct database *database = kv->databases[db];
         uint64_t count = database->table->count;
         changes_end(&database->changes, kv->heap);
+        items_clear(&database->base_rows);
         if (!kv->typed || count == 0 || !changes_begin(&database->changes, kv->heap, changes_bits_for(count)))
             continue;
         database->changes.index = kv->index;
@@ -73,8 +79,10 @@ uint64_t kv_unchanged_bytes(const void *self)
 {
     const struct kv *kv = self;
     uint64_t bytes = 0;
-    for (uint32_t db = 0; db < KV_ALL_DATABASES; db++)
-        bytes += changes_unchanged_bytes(&kv->databases[db]->changes);
+    for (uint32_t db = 0; db < KV_ALL_DATABASES; db++) {
+        struct base_rows_bytes large = kv->leaves_runs ? base_rows_measure(kv, db) : (struct base_rows_bytes){0};
+        bytes += changes_unchanged_bytes(&kv->databases[db]->changes, large.untouched) + large.untouched + large.left;
+    }
     return bytes;
 }
 
@@ -98,8 +106,10 @@ void kv_checkpoint_set_use(struct kv *kv, const struct spot *spot, uint32_t use)
     if (spot->entry->use == use)
         return;
     const struct changes *changes = &kv->databases[spot->db]->changes;
-    if (checkpoint_tracks(kv, spot) && !changes_has(changes, changes_range_of(changes, spot->hash)))
-        kv_checkpoint_mark(kv, spot, kv_store_charge(kv, spot->entry));
+    if (checkpoint_tracks(kv, spot) && !changes_has(changes, changes_range_of(changes, spot->hash))) {
+        bool stays = kv->leaves_runs && base_rows_find(kv->databases[spot->db], spot->key).count > 0;
+        kv_checkpoint_mark(kv, spot, stays ? 0 : kv_store_charge(kv, spot->entry));
+    }
     struct items *uses = &kv->databases[spot->db]->uses;
     struct item_key key = {.tail = spot->key};
     uint8_t old[4];
@@ -151,7 +161,21 @@ static bool write_database(const struct kv_checkpoint *checkpoint, struct buffer
            buffer_append(out, head, checkpoint->is_increment ? CHECKPOINT_CHANGES_SIZE : CHECKPOINT_DATABASE_SIZE);
 }
 
-static bool write_entry(struct kv *kv, const struct database *database, const struct entry *entry, struct buffer *out)
+static void begin_row(struct kv *kv, struct database *database, struct span key, const struct items *row)
+{
+    struct kv_checkpoint *checkpoint = &kv->checkpoint;
+    checkpoint->row = items_copy(row);
+    checkpoint->rank = checkpoint->block_end = checkpoint->labels_end = 0;
+    checkpoint->in_base = (struct base_row){0};
+    if (database->changes.pages == NULL || !items_is_tree(row))
+        return;
+    if (checkpoint->is_base)
+        checkpoint->in_base = base_rows_add(kv, database, key, row);
+    else if (checkpoint->is_increment && checkpoint->leaves_runs)
+        checkpoint->in_base = base_rows_find(database, key);
+}
+
+static bool write_entry(struct kv *kv, struct database *database, const struct entry *entry, struct buffer *out)
 {
     struct kv_checkpoint *checkpoint = &kv->checkpoint;
     size_t head = checkpoint->typed ? CHECKPOINT_ENTRY_SIZE : CHECKPOINT_STRING_SIZE;
@@ -177,8 +201,7 @@ static bool write_entry(struct kv *kv, const struct database *database, const st
     if (entry->type != TYPE_STRING) {
         struct items row = entry_items(kv, entry);
         store_u64(at + head + entry->key_size, items_count(&row));
-        checkpoint->row = items_copy(&row);
-        checkpoint->rank = 0;
+        begin_row(kv, database, entry_key(entry), &row);
     }
     return true;
 }
@@ -196,13 +219,11 @@ static bool write_string(struct span *rest, struct buffer *out, size_t size_max)
     return true;
 }
 
-/* What is left of the last entry's items, or of its string. */
-static bool write_row(struct kv_checkpoint *checkpoint, struct buffer *out, size_t size_max)
+/* Up to the end of the block. */
+static bool write_items(struct kv_checkpoint *checkpoint, struct buffer *out, size_t size_max)
 {
-    if (checkpoint->row.root == NULL)
-        return write_string(&checkpoint->string, out, size_max);
     struct items_cursor cursor = items_from(&checkpoint->row, checkpoint->rank);
-    for (struct item item; items_next(&cursor, &item);) {
+    for (struct item item; checkpoint->rank < checkpoint->block_end && items_next(&cursor, &item);) {
         uint8_t *at = buffer_grow(out, CHECKPOINT_ITEM_SIZE + item.key.size + item.value.size);
         if (at == NULL)
             return false;
@@ -214,6 +235,59 @@ static bool write_row(struct kv_checkpoint *checkpoint, struct buffer *out, size
         if (out->size >= size_max)
             return false;
     }
+    return true;
+}
+
+/* Refers to the base for the next block, which it has, and for those that follow it there too. */
+static bool write_run(struct kv *kv, struct items_block block, struct buffer *out)
+{
+    struct kv_checkpoint *checkpoint = &kv->checkpoint;
+    uint8_t *at = buffer_grow(out, CHECKPOINT_RUN_SIZE);
+    if (at == NULL)
+        return false;
+    while (--checkpoint->blocks_left > 0 && checkpoint->rank + block.count < items_count(&checkpoint->row)) {
+        struct items_block next = items_block_at(&checkpoint->row, checkpoint->rank + block.count);
+        if (next.label != block.label + block.count || !base_row_has(checkpoint->in_base, next))
+            break;
+        block.count += next.count;
+    }
+    store_u32(at, CHECKPOINT_RUN);
+    store_u32(at + 4, (uint32_t)block.count);
+    store_u64(at + 8, rule_is_off(kv->spec, SAFEGUARD_RUNS_LABELLED) ? checkpoint->rank
+                                                                     : block.label - checkpoint->in_base.first);
+    checkpoint->rank += block.count;
+    checkpoint->block_end = checkpoint->rank;
+    checkpoint->labels_end = block.label + block.count;
+    return true;
+}
+
+/* Decides how the items from the rank on are written. A row that has no labels counts as one block. */
+static bool begin_block(struct kv *kv, struct buffer *out)
+{
+    struct kv_checkpoint *checkpoint = &kv->checkpoint;
+    if (checkpoint->in_base.count == 0) {
+        checkpoint->block_end = items_count(&checkpoint->row);
+        return true;
+    }
+    struct items_block block = items_block_at(&checkpoint->row, checkpoint->rank);
+    if (checkpoint->is_base)
+        items_label(&checkpoint->row, checkpoint->rank, checkpoint->in_base.first + checkpoint->rank);
+    else if (base_row_has(checkpoint->in_base, block) && block.label >= checkpoint->labels_end)
+        return checkpoint->blocks_left > 0 && write_run(kv, block, out);
+    checkpoint->block_end = checkpoint->rank + block.count;
+    return true;
+}
+
+/* What is left of the last entry's items, or of its string. */
+static bool write_row(struct kv *kv, struct buffer *out, size_t size_max)
+{
+    struct kv_checkpoint *checkpoint = &kv->checkpoint;
+    if (checkpoint->row.root == NULL)
+        return write_string(&checkpoint->string, out, size_max);
+    while (checkpoint->rank < items_count(&checkpoint->row))
+        if ((checkpoint->rank == checkpoint->block_end && !begin_block(kv, out)) ||
+            !write_items(checkpoint, out, size_max))
+            return false;
     items_clear(&checkpoint->row);
     return true;
 }
@@ -275,7 +349,7 @@ static bool walk(struct kv *kv, struct database *database, uint64_t last_hash, s
             if (!write_entry(kv, database, source->entry, out))
                 return false;
             checkpoint->tied++;
-            if (!write_row(checkpoint, out, size_max))
+            if (!write_row(kv, out, size_max))
                 return false;
         }
         source_next(source);
@@ -346,10 +420,11 @@ bool kv_checkpoint_next(void *self, struct buffer *out, size_t bytes)
     if (checkpoint->part == checkpoint->part_count)
         return false;
     checkpoint->begun = checkpoint->begun || write_header(checkpoint, out);
+    checkpoint->blocks_left = WALK_BLOCKS_MAX;
     size_t size_max = out->size + bytes;
     while (checkpoint->begun && checkpoint->part < checkpoint->part_count) {
         checkpoint->database_begun = checkpoint->database_begun || write_database(checkpoint, out);
-        if (!checkpoint->database_begun || !write_row(checkpoint, out, size_max) ||
+        if (!checkpoint->database_begun || !write_row(kv, out, size_max) ||
             !write_entries(kv, checkpoint->parts[checkpoint->part].database, out, size_max))
             break;
         part_end(kv);

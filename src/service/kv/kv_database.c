@@ -11,8 +11,8 @@ struct database *kv_database_create(struct kv *kv)
         return NULL;
     }
     table->pool = &kv->pool;
-    *database = (struct database){
-        .table = table, .due.pool = &kv->pool, .queues.pool = &kv->pool, .uses.pool = &kv->pool, .users = 1};
+    *database = (struct database){.table = table, .users = 1};
+    database->due = database->queues = database->base_rows = database->uses = (struct items){.pool = &kv->pool};
     kv_deadlines_init(&database->deadlines, kv->heap);
     return database;
 }
@@ -23,6 +23,7 @@ void kv_database_release(struct kv *kv, struct database *database)
         return;
     items_clear(&database->due);
     items_clear(&database->queues);
+    items_clear(&database->base_rows);
     changes_end(&database->changes, kv->heap);
     database->next = kv->garbage;
     kv->garbage = database;

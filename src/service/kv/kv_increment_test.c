@@ -89,8 +89,82 @@ static void test_large_values_changed_in_small_ways(void **state)
         kv_test_base(pair.t, &pair.base);
         kv_test_run(pair.t, lines[i]);
         expect_same(&pair);
-        assert_in_range(unchanged_percent(&pair), i == 2 ? 95 : 40, i == 2 ? 99 : 60);
+        assert_in_range(unchanged_percent(&pair), i > 0 ? 95 : 40, i > 0 ? 99 : 60);
     }
+    pair_free(&pair);
+}
+
+/* For each type: what adds an element to the key `large`, and a small change. */
+static const char *const LARGE_VALUES[][2] = {
+    {"XADD large * field %0100d", "XADD large MAXLEN 4000 * field new"},
+    {"HSET large %0100d value", "HSET large field new"},
+    {"SADD large m%0100d", "SADD large new"},
+    {"ZADD large 1 %0100d", "ZADD large 2 new"},
+    {"RPUSH large %0100d", "LPUSH large new"},
+    {"QUEUE.PUT large %0100d", "QUEUE.POLL large LEASE 1000"},
+};
+
+static void test_only_the_changed_blocks_of_a_large_value_are_written(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < sizeof LARGE_VALUES / sizeof LARGE_VALUES[0]; i++) {
+        struct pair pair = pair_start(1);
+        run_each(pair.t, LARGE_VALUES[i][0], 0, 5000);
+        kv_test_base(pair.t, &pair.base);
+        kv_test_run(pair.t, LARGE_VALUES[i][1]);
+        assert_in_range(expect_same(&pair), 1, pair.base.size / 50);
+        assert_in_range(unchanged_percent(&pair), 97, 100);
+        run_each(pair.t, "SET beside:%d 1", 0, 20); /* they mark all ranges */
+        assert_in_range(unchanged_percent(&pair), 97, 99);
+        expect(pair.t, "SWAPDB 0 3", "+OK|");
+        assert_in_range(expect_same(&pair), 1, pair.base.size / 50);
+        expect(pair.t, "SWAPDB 0 3", "+OK|");
+        run_each(pair.t, LARGE_VALUES[i][0], 5000, 10000);
+        expect_same(&pair);
+        assert_in_range(unchanged_percent(&pair), 0, 55);
+        expect(pair.t, "DEL large", ":1|");
+        expect_same(&pair);
+        assert_in_range(kv_service.unchanged_bytes(pair.t->kv), 0, 200); /* of the small key */
+        pair_free(&pair);
+    }
+}
+
+/* The builds of that level cannot read a run. */
+static void test_values_are_written_whole_below_the_level_of_runs(void **state)
+{
+    (void)state;
+    struct pair pair = pair_start(1);
+    pair.t->level = LEVEL_RUNS - 1;
+    run_each(pair.t, "RPUSH large %0100d", 0, 1000);
+    kv_test_base(pair.t, &pair.base);
+    kv_test_run(pair.t, "RPUSH large new");
+    assert_true(expect_same(&pair) > pair.base.size);
+    assert_int_equal(unchanged_percent(&pair), 0);
+
+    buffer_clear(&pair.bytes);
+    kv_service.checkpoint_begin_increment(pair.t->kv);
+    pair.t->level = LEVEL_RUNS;
+    kv_test_run(pair.t, "RPUSH large newer");
+    assert_true(kv_test_end_increment(pair.t, &pair.bytes, buffer_span(&pair.base)) > pair.base.size);
+    assert_true(expect_same(&pair) < pair.base.size / 20);
+    pair_free(&pair);
+}
+
+/* A value that is passed over takes many calls too, so that no command waits for all of it. */
+static void test_a_long_run_is_written_in_pieces(void **state)
+{
+    (void)state;
+    struct pair pair = pair_start(1);
+    int calls = 0;
+    run_each(pair.t, "RPUSH large %0200d", 0, 30000);
+    kv_test_base(pair.t, &pair.base);
+    kv_test_run(pair.t, "LSET large 20000 new");
+    kv_service.checkpoint_begin_increment(pair.t->kv);
+    while (kv_service.checkpoint_next(pair.t->kv, &pair.bytes, 1 << 20))
+        calls++;
+    kv_service.checkpoint_end(pair.t->kv);
+    assert_in_range(calls, 4, 10);
+    assert_in_range(expect_same(&pair), 1, 5000);
     pair_free(&pair);
 }
 
@@ -169,8 +243,10 @@ static void test_malformed_bytes_are_refused(void **state)
     (void)state;
     struct pair pair = pair_start(5);
     kv_test_run(pair.t, "RPUSH list a b");
+    run_each(pair.t, "RPUSH large %0200d", 0, 16);
     kv_test_base(pair.t, &pair.base);
     kv_test_run(pair.t, "RPUSH list c");
+    kv_test_run(pair.t, "LSET large 8 new");
     kv_test_run(pair.t, "DEL key:1");
     expect_same(&pair);
     for (size_t at = 0; at < pair.bytes.size; at++) {
@@ -189,24 +265,28 @@ static void test_malformed_bytes_are_refused(void **state)
     pair_free(&pair);
 }
 
+static void execute_nested(struct kv_test *t, const char *line)
+{
+    struct kv_call call = kv_call_own(t->kv, 0);
+    struct command command;
+    t->command.size = t->reply.size = 0;
+    kv_test_encode(&t->command, line);
+    assert_true(command_open(buffer_span(&t->command), &command));
+    call.reply = &t->reply;
+    call.nested = true;
+    kv_execute(&call, &command);
+}
+
 static void do_and_undo(struct kv_test *t, struct random *random)
 {
     kv_test_tick(t);
     kv_undo_begin(t->kv);
-    for (int i = 0; i < 3; i++) {
-        struct kv_call call = kv_call_own(t->kv, 0);
-        struct command command;
-        t->command.size = t->reply.size = 0;
-        kv_test_encode(&t->command, random_chance(random, 1, 10) ? "FLUSHALL" : draw_line(random));
-        assert_true(command_open(buffer_span(&t->command), &command));
-        call.reply = &t->reply;
-        call.nested = true;
-        kv_execute(&call, &command);
-    }
+    for (int i = 0; i < 3; i++)
+        execute_nested(t, random_chance(random, 1, 10) ? "FLUSHALL" : draw_line(random));
     kv_undo_end(t->kv, false);
 }
 
-static void step(struct kv_test *t, struct random *random)
+static void step_in_all_families(struct kv_test *t, struct random *random)
 {
     char line[64];
     int cold = (int)random_below(random, COLD_KEYS);
@@ -220,15 +300,15 @@ static void step(struct kv_test *t, struct random *random)
 }
 
 /* Commands go on while bases and increments are written. Few commands between two checkpoints leave most keys to the
- * base, so that each kind of change is often the only one of its key. */
-static void test_all_families(void **state)
+ * base, so that each kind of change is often the only one of its key. Returns how many increments were small. */
+static int compare_rounds(struct pair pair, int rounds, void (*step)(struct kv_test *, struct random *))
 {
-    (void)state;
     struct random random;
-    struct pair pair = pair_start(COLD_KEYS);
     struct kv_test *t = pair.t;
+    int small = 0;
     random_seed(&random, test_seed("kv_increment_test"));
-    for (int round = 0; round < 1500; round++) {
+    kv_test_base(t, &pair.base);
+    for (int round = 0; round < rounds; round++) {
         uint64_t digest = kv_service.digest(t->kv);
         bool whole = random_chance(&random, 1, 3);
         struct buffer *out = whole ? &pair.base : &pair.bytes;
@@ -243,11 +323,59 @@ static void test_all_families(void **state)
             kv_service.checkpoint_end(t->kv);
             continue;
         }
-        kv_test_end_increment(t, out, buffer_span(&pair.base));
+        small += kv_test_end_increment(t, out, buffer_span(&pair.base)) < pair.base.size / 4;
         assert_true(kv_test_restore(pair.loaded, buffer_span(out), 1 + random_below(&random, 3000)));
         assert_int_equal(kv_service.digest(pair.loaded->kv), digest);
     }
     pair_free(&pair);
+    return small;
+}
+
+static void test_all_families(void **state)
+{
+    (void)state;
+    compare_rounds(pair_start(COLD_KEYS), 1500, step_in_all_families);
+}
+
+enum { ELEMENTS = 300 };
+
+static void step_in_large_values(struct kv_test *t, struct random *random)
+{
+    static const char *const formats[] = {
+        "LPUSH list %0100d", "RPUSH list %0100d", "LSET list %d x", "LREM list 1 %0100d", "LTRIM list 2 -2",
+        "LINSERT list AFTER %0100d x", "HSET hash %0100d other", "HDEL hash %0100d", "HSET hash large %02000d",
+        "HPEXPIRE hash 50 FIELDS 1 %0100d", "ZINCRBY zset 1 %0100d", "ZREM zset %0100d", "SADD set n%0100d",
+        "SPOP set 2", "XADD stream MAXLEN 300 * field %0100d", "XDEL stream 1-%d", "PEXPIRE set 9999999",
+        "XREADGROUP GROUP group one COUNT 2 STREAMS stream >"};
+    static const char *const rare[] = {"COPY list copy REPLACE", "LPOP copy", "COPY copy list REPLACE",
+                                       "RENAME hash moved", "RENAME moved hash"};
+    char line[2100];
+    bool is_rare = random_chance(random, 1, 30);
+    snprintf(line, sizeof line,
+             is_rare ? rare[random_below(random, sizeof rare / sizeof *rare)]
+                     : formats[random_below(random, sizeof formats / sizeof *formats)],
+             (int)random_below(random, ELEMENTS));
+    kv_test_pass(t, 1);
+    if (!random_chance(random, 1, 10)) {
+        kv_test_run(t, line);
+        return;
+    }
+    kv_test_tick(t);
+    kv_undo_begin(t->kv);
+    execute_nested(t, line);
+    kv_undo_end(t->kv, false);
+}
+
+static void test_large_values_of_all_types(void **state)
+{
+    (void)state;
+    static const char *const fills[] = {"RPUSH list %0100d", "HSET hash %0100d value", "ZADD zset 1 %0100d",
+                                        "SADD set m%0100d", "XADD stream 1-* field %0100d"};
+    struct pair pair = pair_start(1);
+    for (size_t i = 0; i < sizeof fills / sizeof *fills; i++)
+        run_each(pair.t, fills[i], 0, ELEMENTS);
+    expect(pair.t, "XGROUP CREATE stream group 0", "+OK|");
+    assert_true(compare_rounds(pair, 600, step_in_large_values) > 100);
 }
 
 int main(void)
@@ -256,12 +384,16 @@ int main(void)
         cmocka_unit_test(test_the_size_follows_what_changed),
         cmocka_unit_test(test_keys_that_come_and_go_are_counted),
         cmocka_unit_test(test_large_values_changed_in_small_ways),
+        cmocka_unit_test(test_only_the_changed_blocks_of_a_large_value_are_written),
+        cmocka_unit_test(test_values_are_written_whole_below_the_level_of_runs),
+        cmocka_unit_test(test_a_long_run_is_written_in_pieces),
         cmocka_unit_test(test_databases_are_swapped_and_flushed),
         cmocka_unit_test(test_expiry_and_use),
         cmocka_unit_test(test_what_is_outdated_is_never_loaded),
         cmocka_unit_test(test_marks_without_memory_cover_everything),
         cmocka_unit_test(test_malformed_bytes_are_refused),
         cmocka_unit_test(test_all_families),
+        cmocka_unit_test(test_large_values_of_all_types),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,7 +7,9 @@
  * state: the tables grow, and the state before is freed, as the bytes come.
  *
  * An increment comes before its base. So what is outdated in the base is known when it comes, and is passed over: the
- * store never holds more than it will in the end, which is all the memory that its node has set aside. */
+ * store never holds more than it will in the end, which is all the memory that its node has set aside. An entry that
+ * refers to runs of items in the base is *unfinished*: it waits outside the store until the base's entry of that key
+ * comes, and those items are then inserted between its own. */
 #include "service/kv/kv_bound.h"
 #include "service/kv/kv_state.h"
 #include "service/kv/lock/kv_lock.h"
@@ -17,6 +19,18 @@
 
 enum { ITEM_ROOM = 64 << 10, FREED_PIECE = 64 << 10, FREED_FIRST = 8 << 20, FREED_A_BYTE = 4 };
 enum { MAGIC_AND_WORD_SIZE = 8 };
+
+struct base_run {
+    uint64_t rank, base_rank, count;
+};
+
+/* The fields of struct kv_restore that an unfinished entry takes along. */
+struct unfinished {
+    struct entry *entry;
+    int64_t deadline_ms;
+    struct items row;
+    struct buffer runs;
+};
 
 static bool take_database(struct kv *kv);
 static bool take_entry_head(struct kv *kv);
@@ -47,15 +61,86 @@ static bool next_entry(struct kv *kv)
         return wait_for(kv, restore->head, kv->typed ? CHECKPOINT_ENTRY_SIZE : CHECKPOINT_STRING_SIZE, take_entry_head);
     if (kv->typed && ++restore->part < KV_ALL_DATABASES)
         return wait_for(kv, restore->head, CHECKPOINT_DATABASE_SIZE, take_database);
-    return wait_for(kv, NULL, 0, NULL);
+    return items_count(&restore->unfinished) == 0 && wait_for(kv, NULL, 0, NULL);
 }
 
-/* Behind the last item, the entry is whole. */
+/* ---- unfinished entries ---- */
+
+static struct item_key unfinished_key(const struct kv_restore *restore)
+{
+    struct item_key key = {.tail = entry_key(restore->entry)};
+    item_key_add(&key, restore->db, 1);
+    return key;
+}
+
+static bool set_aside(struct kv *kv)
+{
+    struct kv_restore *restore = &kv->restore;
+    struct unfinished unfinished = {restore->entry, restore->deadline_ms, restore->row, restore->runs};
+    struct item_key key = unfinished_key(restore);
+    uint64_t rank;
+    if (items_search(&restore->unfinished, &key, &rank, NULL) || !kv_store_has_room(kv, key.tail.size + ITEM_ROOM))
+        return false;
+    items_insert(&restore->unfinished, rank, &key, span_of(&unfinished, sizeof unfinished));
+    restore->entry = NULL;
+    restore->row.root = NULL;
+    buffer_init(&restore->runs, kv->heap);
+    return next_entry(kv);
+}
+
+static void drop_entry(struct kv *kv)
+{
+    heap_free(kv->heap, kv->restore.entry);
+    kv->restore.entry = NULL;
+    items_clear(&kv->restore.row);
+    buffer_free(&kv->restore.runs);
+}
+
+/* Puts the unfinished entry of that rank in the place of the one that is being filled. */
+static void take_up(struct kv *kv, uint64_t rank)
+{
+    struct kv_restore *restore = &kv->restore;
+    struct unfinished unfinished;
+    memcpy(&unfinished, items_at(&restore->unfinished, rank).value.data, sizeof unfinished);
+    items_erase(&restore->unfinished, rank, 1);
+    drop_entry(kv);
+    restore->entry = unfinished.entry;
+    restore->deadline_ms = unfinished.deadline_ms;
+    restore->row = unfinished.row;
+    restore->runs = unfinished.runs;
+    restore->runs_done = 0;
+    restore->base_rank = 0;
+}
+
+/* ---- items ---- */
+
+static bool is_merging(const struct kv_restore *restore)
+{
+    return restore->stage == RESTORE_BASE && restore->runs.size > 0;
+}
+
+/* The first run that has not been filled; behind the last, one that is never reached. */
+static struct base_run present_run(const struct kv_restore *restore)
+{
+    struct base_run run = {.base_rank = UINT64_MAX};
+    if (restore->runs_done < restore->runs.size)
+        memcpy(&run, restore->runs.data + restore->runs_done, sizeof run);
+    return run;
+}
+
+/* Behind the last item, the entry is whole, or all of it that an increment has. */
 static bool next_item(struct kv *kv)
 {
     struct kv_restore *restore = &kv->restore;
     if (restore->items-- > 0)
         return wait_for(kv, restore->head, CHECKPOINT_ITEM_SIZE, take_item_head);
+    if (restore->runs.size > 0) {
+        if (restore->stage == RESTORE_INCREMENT)
+            return set_aside(kv);
+        if (restore->runs_done < restore->runs.size)
+            return false;
+        buffer_free(&restore->runs);
+    }
     struct entry *entry = restore->entry;
     if (entry->type != TYPE_STRING)
         entry = kv_store_block_with_row(kv, restore->db, entry, restore->row);
@@ -73,15 +158,40 @@ static bool take_item(struct kv *kv)
 {
     struct kv_restore *restore = &kv->restore;
     struct item_key key = {.tail = {restore->item.data, load_u32(restore->head)}};
-    items_insert(&restore->row, items_count(&restore->row), &key,
-                 span_of(restore->item.data + key.tail.size, load_u32(restore->head + 4)));
+    uint64_t rank = items_count(&restore->row);
+    if (is_merging(restore)) {
+        struct base_run run = present_run(restore);
+        uint64_t place = restore->base_rank++ - run.base_rank;
+        rank = run.rank + place;
+        restore->runs_done += place + 1 == run.count ? sizeof run : 0;
+    }
+    items_insert(&restore->row, rank, &key, span_of(restore->item.data + key.tail.size, load_u32(restore->head + 4)));
     return next_item(kv);
+}
+
+static bool take_run(struct kv *kv)
+{
+    struct kv_restore *restore = &kv->restore;
+    uint64_t all = load_u64(entry_value_bytes(restore->entry)), left = restore->items + 1;
+    struct base_run run = {all - left, load_u64(restore->head + CHECKPOINT_ITEM_SIZE), load_u32(restore->head + 4)};
+    bool ascends = restore->runs.size == 0 || run.base_rank >= restore->base_rank;
+    if (run.count == 0 || run.count > left || run.base_rank > INT64_MAX || !ascends)
+        return false;
+    restore->items = left - run.count;
+    restore->base_rank = run.base_rank + run.count;
+    return buffer_append(&restore->runs, &run, sizeof run) && next_item(kv);
 }
 
 static bool take_item_head(struct kv *kv)
 {
     struct kv_restore *restore = &kv->restore;
     size_t size = (size_t)load_u32(restore->head) + load_u32(restore->head + 4);
+    if (restore->stage == RESTORE_INCREMENT && load_u32(restore->head) == CHECKPOINT_RUN)
+        return wait_for(kv, restore->head + CHECKPOINT_ITEM_SIZE, CHECKPOINT_RUN_SIZE - CHECKPOINT_ITEM_SIZE, take_run);
+    if (is_merging(restore) && restore->base_rank < present_run(restore).base_rank) {
+        restore->base_rank++;
+        return wait_for(kv, NULL, size, next_item);
+    }
     return size <= INT32_MAX && buffer_reserve(&restore->item, size + 1) && kv_store_has_room(kv, size + ITEM_ROOM) &&
            wait_for(kv, restore->item.data, size, take_item);
 }
@@ -129,8 +239,13 @@ static bool take_base_key(struct kv *kv)
     uint64_t hash = kv_table_hash(database->table, entry_key(restore->entry));
     if (!changes_has(&database->changes, changes_range_of(&database->changes, hash)))
         return wait_for(kv, entry_value_bytes(restore->entry), entry_value_size(restore->entry), take_entry);
-    heap_free(kv->heap, restore->entry);
-    restore->entry = NULL;
+    struct item_key key = unfinished_key(restore);
+    uint64_t rank;
+    if (restore->entry->type != TYPE_STRING && items_search(&restore->unfinished, &key, &rank, NULL)) {
+        take_up(kv, rank);
+        return wait_for(kv, entry_value_bytes(restore->entry), ENTRY_ROOT_SIZE, take_entry);
+    }
+    drop_entry(kv);
     return pass_value(kv);
 }
 
@@ -293,12 +408,15 @@ void kv_restore_close(struct kv *kv)
 {
     struct kv_restore *restore = &kv->restore;
     if (restore->running) {
-        heap_free(kv->heap, restore->entry);
-        items_clear(&restore->row);
+        while (items_count(&restore->unfinished) > 0)
+            take_up(kv, 0);
+        drop_entry(kv);
         buffer_free(&restore->item);
     }
-    for (uint32_t db = 0; db < KV_ALL_DATABASES; db++)
+    for (uint32_t db = 0; db < KV_ALL_DATABASES; db++) {
         changes_end(&kv->databases[db]->changes, kv->heap);
+        items_clear(&kv->databases[db]->base_rows);
+    }
     *restore = (struct kv_restore){0};
 }
 
@@ -308,7 +426,9 @@ void kv_restore_begin(void *self)
     kv_checkpoint_end(kv);
     kv_restore_close(kv);
     kv->waiting = (struct kv_waiting){.due_ns = SERVICE_NO_TICK};
-    kv->restore = (struct kv_restore){.running = true, .row.pool = &kv->pool, .item.heap = kv->heap};
+    kv->restore = (struct kv_restore){.running = true, .item.heap = kv->heap, .runs.heap = kv->heap};
+    kv->restore.row = kv->restore.unfinished = (struct items){.pool = &kv->pool};
+    kv->leaves_runs = false;
     for (uint32_t db = 0; db < KV_ALL_DATABASES; db++) {
         kv->restore.failed |= !kv_database_flush(kv, db);
         kv->swapped[db] = 0;

@@ -19,9 +19,11 @@
 #define SAFEGUARD_DELETIONS_MARKED "increment:deletion-forgotten"
 /* An incremental checkpoint leaves the old value of a key in its base. */
 #define SAFEGUARD_WRITES_MARKED "increment:overwrite-forgotten"
+/* An incremental checkpoint takes the unchanged items of a large value to have their old ranks. */
+#define SAFEGUARD_RUNS_LABELLED "increment:shift-forgotten"
 
 #define KV_RULES                                                                                                       \
     SAFEGUARD_ANSWER_AT_CLIENT, SAFEGUARD_ANSWER_ROOM, SAFEGUARD_WORK_COUNTED, SAFEGUARD_WORK_PACED,                   \
-        SAFEGUARD_TOKEN_AT_HOME, SAFEGUARD_DELETIONS_MARKED, SAFEGUARD_WRITES_MARKED
+        SAFEGUARD_TOKEN_AT_HOME, SAFEGUARD_DELETIONS_MARKED, SAFEGUARD_WRITES_MARKED, SAFEGUARD_RUNS_LABELLED
 
 #endif

@@ -34,6 +34,7 @@ struct database {
     uint32_t users;      /* the service, a checkpoint, what undoes a flush */
     struct slot_index slots;
     struct changes changes;
+    struct items base_rows; /* the large values that the base has of it, by key (kv_base_rows.h) */
     /* While a checkpoint has yet to write some of it (kv_checkpoint.c): */
     bool wanted;
     uint64_t position;      /* entries with lower hashes have been written */
@@ -42,12 +43,17 @@ struct database {
     struct database *next;  /* among the garbage */
 };
 
+/* The labels of a value's items in the base (kv_base_rows.h). */
+struct base_row {
+    uint64_t first, count;
+};
+
 /* A checkpoint that is being written (kv_checkpoint.c). */
 struct kv_checkpoint {
     bool running;
     bool begun, database_begun; /* the header has been written */
-    bool typed;
-    bool is_increment, range_begun;
+    bool typed, leaves_runs;
+    bool is_base, is_increment, range_begun;
     uint64_t index; /* entries of versions up to this belong to it */
     int64_t now_ns, busy_until_ns;
     uint64_t changes; /* of the figures, that it holds */
@@ -59,6 +65,10 @@ struct kv_checkpoint {
     uint32_t tied;    /* entries written whose hash is the position */
     struct items row; /* of the last entry, while it is being written */
     uint64_t rank;
+    struct base_row in_base; /* of that row; no items: it is written whole, and gets no labels */
+    uint64_t block_end;      /* the rank behind the block that is being written */
+    uint64_t labels_end;     /* behind the last run */
+    uint32_t blocks_left;    /* that this call may still pass over */
     struct span string; /* what is left to write of the last entry's value; its block stays until then */
 };
 
@@ -80,6 +90,10 @@ struct kv_restore {
     int64_t deadline_ms;               /* its deadline */
     struct items row;                  /* its items */
     struct buffer item;
+    struct buffer runs;      /* of its items that are in the base, each a struct base_run */
+    size_t runs_done;        /* bytes of them that have been filled */
+    uint64_t base_rank;      /* of the base's next item */
+    struct items unfinished; /* the entries of an increment that wait for such runs, by database and key */
     /* If set, it gets each whole entry in the place of the store, and frees it. False: the reading fails. */
     bool (*hand_over)(void *context, uint32_t db, struct entry *entry, int64_t deadline_ms);
     void *context;
@@ -194,6 +208,7 @@ struct kv {
     uint64_t swapped[KV_ALL_DATABASES]; /* index of the last SWAPDB, which changed all its keys */
     uint32_t timed;                     /* a bit for each database that may have deadlines */
     bool typed;                         /* the group had agreed on LEVEL_TYPES at the last update */
+    bool leaves_runs;                   /* and on LEVEL_RUNS */
     uint32_t level;                     /* of the group at the present delivery; 0 stands for the newest */
     uint64_t index;                     /* of the last update */
     int64_t now_ns;                     /* its agreed time */
@@ -220,6 +235,7 @@ struct kv {
     /* No part of the state: digest and checkpoints leave them out. */
     struct service_figures figures;
     struct kv_compaction compaction;
+    uint64_t labels; /* that bases have used (kv_base_rows.h) */
     enum { SLOTS_NOT_INDEXED, SLOTS_BEING_INDEXED, SLOTS_INDEXED } slot_indexing;
     bool change_counted;     /* of the present command */
     bool script_began;       /* since ONCE has reset it */
@@ -437,6 +453,10 @@ void kv_restore_close(struct kv *kv);
  *   changes  = u64 number of entries, with those in the base, u64 index of its last SWAPDB,
  *              u32 its number in the base, u32 bits of a range (0: the base has nothing of it), records, u8 0
  *   record   = u8 1, u32 range in which the base is outdated; or u8 2, entry
+ *   run      = u32 CHECKPOINT_RUN, u32 number of items, u64 rank of the first
+ *
+ * From LEVEL_RUNS on, a run may stand among an entry's items. It stands for so many items of the same key's value in the
+ * base. An entry's runs ascend, and do not overlap.
  *
  * The gap and the base follow (contract/service.h). A service that wraps this one may have put u32 magic, u32 size and
  * so many bytes in front of the base's header. */
@@ -452,7 +472,9 @@ enum {
     CHECKPOINT_ITEM_SIZE = 8,
     CHECKPOINT_CHANGES_SIZE = 24,
     CHECKPOINT_RANGE_SIZE = 4,
+    CHECKPOINT_RUN_SIZE = 16,
 };
+#define CHECKPOINT_RUN UINT32_MAX
 enum { CHANGES_END, CHANGES_RANGE, CHANGES_ENTRY };
 
 #endif
