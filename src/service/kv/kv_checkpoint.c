@@ -6,6 +6,10 @@
  * merges the two tables by hash. So an update pays one insertion, no encoding, and the checkpoint's bytes are a
  * function of the state at its beginning alone: members that checkpoint at the same index write the same bytes.
  *
+ * Nobody compares the bytes of a base. So there an update writes the old version of a short string at once, out of its
+ * turn, and keeps nothing. Under many writes that saves a copy of a large share of the data in fresh memory, whose page
+ * faults would stop the loop for milliseconds.
+ *
  * The checkpoint holds the databases as they were numbered at its beginning, so a flush or a swap does not concern it.
  * A row is written in pieces too, from a copy, which costs nothing.
  *
@@ -15,6 +19,7 @@
  *
  * Old versions stay until the checkpoint ends, at worst as much as the data. A member that has no memory for them gives
  * its checkpoint up (kv_make_room), and its node begins another later. */
+#include "base/heap_growth.h"
 #include "base/panic.h"
 #include "service/kv/kv_base_rows.h"
 #include "service/kv/kv_rules.h"
@@ -23,6 +28,7 @@
 
 enum { WALK_ENTRIES_MAX = 1024, WALK_RANGES_MAX = 256, WALK_BLOCKS_MAX = 1024 }; /* looked at in one call */
 enum { STRING_PIECE_BYTES = 64 << 10 };
+enum { EARLY_ENTRY_BYTES_MAX = 8 << 10, EARLY_BYTES_MAX = 512 << 10 }; /* of one, and of all between two pieces */
 
 void kv_checkpoint_begin(void *self)
 {
@@ -32,6 +38,7 @@ void kv_checkpoint_begin(void *self)
         .running = true,
         .typed = kv->typed,
         .leaves_runs = kv->leaves_runs,
+        .early.heap = kv->heap,
         .index = kv->index,
         .now_ns = kv->now_ns,
         .busy_until_ns = kv->meter.busy_until_ns,
@@ -126,8 +133,8 @@ static uint32_t use_at_beginning(const struct database *database, const struct e
 {
     uint64_t rank;
     struct item old;
-    bool changed = database->uses.root != NULL &&
-                   items_search(&database->uses, &(struct item_key){.tail = entry_key(entry)}, &rank, &old);
+    const struct items uses = {.root = database->uses.root}; /* no pool, so no command pays for the search */
+    bool changed = uses.root != NULL && items_search(&uses, &(struct item_key){.tail = entry_key(entry)}, &rank, &old);
     return changed ? load_u32(old.value.data) : entry->use;
 }
 
@@ -203,6 +210,28 @@ static bool write_entry(struct kv *kv, struct database *database, const struct e
         store_u64(at + head + entry->key_size, items_count(&row));
         begin_row(kv, database, entry_key(entry), &row);
     }
+    return true;
+}
+
+/* An entry at the position may have been written already. */
+bool kv_checkpoint_write_early(struct kv *kv, const struct spot *spot)
+{
+    struct kv_checkpoint *checkpoint = &kv->checkpoint;
+    struct database *database = kv->databases[spot->db];
+    struct buffer *early = &checkpoint->early;
+    if (!checkpoint->is_base || database != checkpoint->parts[checkpoint->part].database ||
+        spot->hash == database->position || spot->block->type != TYPE_STRING)
+        return false;
+    size_t size = CHECKPOINT_ENTRY_SIZE + spot->key.size + entry_value_size(spot->block), all = early->size + size;
+    bool fits = all <= early->capacity || (all <= EARLY_BYTES_MAX && heap_has_room(kv->heap, 4 * all));
+    return size <= EARLY_ENTRY_BYTES_MAX && fits && write_entry(kv, database, spot->block, early);
+}
+
+static bool write_early_entries(struct kv_checkpoint *checkpoint, struct buffer *out)
+{
+    if (checkpoint->early.size > 0 && !buffer_append(out, checkpoint->early.data, checkpoint->early.size))
+        return false;
+    buffer_clear(&checkpoint->early);
     return true;
 }
 
@@ -405,6 +434,7 @@ static void part_end(struct kv *kv)
     struct database *database = checkpoint->parts[checkpoint->part++].database;
     checkpoint->database_begun = checkpoint->range_begun = false;
     checkpoint->tied = 0;
+    buffer_free(&checkpoint->early);
     kv_database_release(kv, database->saved);
     items_clear(&database->uses);
     database->saved = NULL;
@@ -424,7 +454,7 @@ bool kv_checkpoint_next(void *self, struct buffer *out, size_t bytes)
     size_t size_max = out->size + bytes;
     while (checkpoint->begun && checkpoint->part < checkpoint->part_count) {
         checkpoint->database_begun = checkpoint->database_begun || write_database(checkpoint, out);
-        if (!checkpoint->database_begun || !write_row(kv, out, size_max) ||
+        if (!checkpoint->database_begun || !write_row(kv, out, size_max) || !write_early_entries(checkpoint, out) ||
             !write_entries(kv, checkpoint->parts[checkpoint->part].database, out, size_max))
             break;
         part_end(kv);

@@ -168,6 +168,41 @@ static void test_a_long_run_is_written_in_pieces(void **state)
     pair_free(&pair);
 }
 
+static size_t memory_for_old_versions(struct pair *pair, int writes_a_piece)
+{
+    struct kv_test *t = pair->t;
+    uint64_t digest = kv_service.digest(t->kv);
+    size_t before = heap_used(t->heap), most = before;
+    buffer_clear(&pair->base);
+    assert_true(kv_service.checkpoint_begin_base(t->kv));
+    int key = 0;
+    do {
+        for (int end = key + writes_a_piece; key < end && key < KEYS; key += 4) {
+            run_each(t, "SET key:%d A-VALUE-THAT-IS-LONGER-THAN-THE-HEAD-OF-ITS-ENTRY", key, key + 2);
+            run_each(t, "SET key:%d short", key + 2, key + 3);
+            run_each(t, "DEL key:%d", key + 3, key + 4);
+        }
+        most = heap_used(t->heap) > most ? heap_used(t->heap) : most;
+    } while (kv_service.checkpoint_next(t->kv, &pair->base, 20000));
+    kv_service.checkpoint_end(t->kv);
+    assert_true(kv_test_restore(pair->loaded, buffer_span(&pair->base), 4099));
+    assert_int_equal(kv_service.digest(pair->loaded->kv), digest);
+    expect_same(pair);
+    return most - before;
+}
+
+static void test_a_base_keeps_no_old_versions_of_short_strings(void **state)
+{
+    (void)state;
+    struct pair pair = pair_start(KEYS);
+    assert_in_range(memory_for_old_versions(&pair, 200), 0, pair.base.size / 20);
+    pair_free(&pair);
+    /* Unless the disk takes nothing for a while. */
+    pair = pair_start(KEYS);
+    assert_true(memory_for_old_versions(&pair, KEYS) > pair.base.size / 2);
+    pair_free(&pair);
+}
+
 static void test_databases_are_swapped_and_flushed(void **state)
 {
     (void)state;
@@ -321,9 +356,9 @@ static int compare_rounds(struct pair pair, int rounds, void (*step)(struct kv_t
             step(t, &random);
         if (whole) {
             kv_service.checkpoint_end(t->kv);
-            continue;
+        } else {
+            small += kv_test_end_increment(t, out, buffer_span(&pair.base)) < pair.base.size / 4;
         }
-        small += kv_test_end_increment(t, out, buffer_span(&pair.base)) < pair.base.size / 4;
         assert_true(kv_test_restore(pair.loaded, buffer_span(out), 1 + random_below(&random, 3000)));
         assert_int_equal(kv_service.digest(pair.loaded->kv), digest);
     }
@@ -387,6 +422,7 @@ int main(void)
         cmocka_unit_test(test_only_the_changed_blocks_of_a_large_value_are_written),
         cmocka_unit_test(test_values_are_written_whole_below_the_level_of_runs),
         cmocka_unit_test(test_a_long_run_is_written_in_pieces),
+        cmocka_unit_test(test_a_base_keeps_no_old_versions_of_short_strings),
         cmocka_unit_test(test_databases_are_swapped_and_flushed),
         cmocka_unit_test(test_expiry_and_use),
         cmocka_unit_test(test_what_is_outdated_is_never_loaded),

@@ -69,6 +69,7 @@ struct kv_checkpoint {
     uint64_t block_end;      /* the rank behind the block that is being written */
     uint64_t labels_end;     /* behind the last run */
     uint32_t blocks_left;    /* that this call may still pass over */
+    struct buffer early;     /* entries of this database that are written out of their turn */
     struct span string; /* what is left to write of the last entry's value; its block stays until then */
 };
 
@@ -414,6 +415,8 @@ static inline bool checkpoint_wants(const struct kv *kv, const struct spot *spot
     return database->wanted && spot->block->version <= kv->checkpoint.index && spot->hash >= database->position;
 }
 
+/* Writes such a block now, so the key must then change without fail. False: the block has to be kept. */
+bool kv_checkpoint_write_early(struct kv *kv, const struct spot *spot);
 /* Takes that block, which leaves the store, into the checkpoint. False when the heap is full. */
 bool kv_checkpoint_keep(struct kv *kv, const struct spot *spot);
 
@@ -437,7 +440,7 @@ bool kv_restore_end(void *self);
 void kv_restore_close(struct kv *kv);
 
 /* Layout of a checkpoint. Format 1, written below LEVEL_TYPES: a header, then the strings of database 0. Format 2: a
- * header that counts databases, then these. Entries stand in the order of their hashes.
+ * header that counts databases, then these. Entries stand in the order of their hashes, but for some of a base.
  *
  *   header   = u32 magic, u32 format, u64 index, i64 now in ns, u64 count, i64 meter.busy_until_ns
  *   database = u64 number of entries, u64 index of its last SWAPDB, entries
@@ -446,7 +449,8 @@ void kv_restore_close(struct kv *kv);
  *   item     = u32 key size, u32 value size, key, value
  *
  * The value of what is no string is a u64: so many items follow. What they mean stands in each type's header, and is
- * part of the format. The bytes are a function of the state alone, whatever happened while they were written.
+ * part of the format. The bytes of a plain checkpoint are a function of the state alone, whatever happened while they were
+ * written.
  *
  * Format 3 is an increment (kv_changes.h). It has the header of format 2, and for each database:
  *

@@ -253,7 +253,7 @@ static bool exchange_block(struct kv *kv, const struct spot *spot, struct entry 
     struct table *table = kv->databases[spot->db]->table;
     if (spot->block == NULL)
         return insert(kv, spot, entry);
-    bool wanted = checkpoint_wants(kv, spot);
+    bool wanted = checkpoint_wants(kv, spot) && !kv_checkpoint_write_early(kv, spot);
     if (wanted && !kv_checkpoint_keep(kv, spot))
         return false;
     entry->noted = spot->block->noted;
@@ -319,7 +319,7 @@ static struct entry *block_for(struct kv *kv, const struct spot *spot, size_t va
     if (old != NULL && entry_root(old) == NULL && (entry_has_field(old) || !needs_field(value_size, deadline_ms))) {
         size_t size = entry_block_size(spot->key.size, value_size, entry_has_field(old));
         bool wanted = checkpoint_wants(kv, spot), suits = block_suits(old, size);
-        if (suits && !wanted)
+        if (suits && (!wanted || kv_checkpoint_write_early(kv, spot)))
             return old;
         if (suits && old->type == TYPE_STRING && entry_value_size(old) < ENTRY_LARGE)
             return keep_copy(kv, spot) ? old : NULL;
@@ -548,7 +548,7 @@ const char *kv_store_drop(struct kv *kv, struct spot *spot)
 {
     if (spot->block == NULL)
         return NULL;
-    bool wanted = checkpoint_wants(kv, spot);
+    bool wanted = checkpoint_wants(kv, spot) && !kv_checkpoint_write_early(kv, spot);
     if (wanted && !kv_checkpoint_keep(kv, spot))
         return KV_ERROR_MEMORY;
     bool handed_over = !wanted && kv_store_hands_over(kv, spot->block);

@@ -1,7 +1,7 @@
 /* Turns a checkpoint of the key-value service into an RDB file that Redis 7.0 loads, a piece at a time.
  *
- * Only one key is in memory at once. The file has the keys of all databases, their deadlines, and the functions. The
- * same checkpoint always gives the same bytes. */
+ * Only one key is in memory at once, beside the changed parts of large values that an increment holds. The file has the
+ * keys of all databases, their deadlines, and the functions. The same checkpoint always gives the same bytes. */
 #ifndef LOCKSTEP_SERVICE_KV_DUMP_RDB_CHECKPOINT_H
 #define LOCKSTEP_SERVICE_KV_DUMP_RDB_CHECKPOINT_H
 

@@ -160,6 +160,10 @@ static void transact(struct model *model, uint32_t id)
     while (writing)
         writing = kv_service.checkpoint_next(test->kv, &during, 1 << 20);
     kv_service.checkpoint_end(test->kv);
+    /* A base may have its entries in another order, which a plain checkpoint of it puts right. */
+    assert_true(kv_test_restore(model->loaded, buffer_span(&during), 1 << 20));
+    buffer_clear(&during);
+    kv_test_checkpoint(model->loaded, &during, 1 << 20);
     assert_true(span_equal(buffer_span(&before), buffer_span(&during)));
     expect_increment(model, buffer_span(&before));
     buffer_free(&before);
