@@ -331,9 +331,13 @@ struct source {
 
 static void source_next(struct source *source)
 {
+    enum { FETCHED_VALUE_BYTES = 160 }; /* that the table's walk fetches by itself */
     source->entry = kv_table_next(source->table, &source->cursor);
-    if (source->entry != NULL)
-        source->hash = kv_table_hash(source->table, entry_key(source->entry));
+    if (source->entry == NULL)
+        return;
+    if (entry_value_size(source->entry) > FETCHED_VALUE_BYTES) /* then the next ones are likely to be long too */
+        kv_table_fetch_value_ahead(source->table, &source->cursor);
+    source->hash = kv_table_hash(source->table, entry_key(source->entry));
 }
 
 static struct source source_open(const struct table *table, uint64_t position)

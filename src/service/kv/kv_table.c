@@ -348,6 +348,20 @@ struct entry *kv_table_next(const struct table *table, struct table_cursor *curs
     return NULL;
 }
 
+/* The first lines, with the size, were asked for some slots earlier. Further on, the processor sees the pattern. */
+void kv_table_fetch_value_ahead(const struct table *table, const struct table_cursor *cursor)
+{
+    enum { AHEAD = 4, LINE_SIZE = 64, FETCHED_BYTES = 3 * LINE_SIZE, BYTES_MAX = 1024 };
+    const struct segment *segment = segment_at(table, cursor->place);
+    uint32_t slot = cursor->slot + AHEAD;
+    if (slot >= segment->capacity || segment->slots[slot] == 0)
+        return;
+    const struct entry *entry = slot_entry(table->heap, segment->slots[slot]);
+    size_t size = entry_block_size(entry->key_size, entry_value_size(entry), entry_has_field(entry));
+    for (size_t at = FETCHED_BYTES; at < size + LINE_SIZE && at < BYTES_MAX; at += LINE_SIZE)
+        __builtin_prefetch((const uint8_t *)entry + at);
+}
+
 void kv_table_check(const struct table *table)
 {
     uint64_t count = 0;

@@ -93,6 +93,9 @@ void kv_table_seek(const struct table *table, uint64_t hash, struct table_cursor
 /* The next entry in hash order, or NULL at the end. */
 struct entry *kv_table_next(const struct table *table, struct table_cursor *cursor);
 
+/* For a walk that copies whole entries: begins to fetch the value of one that it will reach soon. */
+void kv_table_fetch_value_ahead(const struct table *table, const struct table_cursor *cursor);
+
 /* Stops the process when an invariant of the structure does not hold. For tests; cost grows with the table. */
 void kv_table_check(const struct table *table);
 
