@@ -74,8 +74,8 @@ def many_keys(bench: Bench, lockstep: type[System], singles: list[type[System]])
              f"{median(turns, 'processor_us'):.1f}" if name == lockstep.name else ""] for name, turns in found.items()]
     if singles:
         faster = max((found[kind.name] for kind in singles), key=lambda turns: median(turns, "ops"))
-        rows.append(["lockstep / single", *(ratio(found[lockstep.name], faster, each) for each in ("ops", "p50", "p99")),
-                     ""])
+        ratios = [ratio(found[lockstep.name], faster, each) for each in ("ops", "p50", "p99")]
+        rows.append(["lockstep / single", *ratios, ""])
     bench.section(
         "Overwriting a gigabyte",
         f"{CONNECTIONS} connections send SETs in pipelines of {PIPELINE} to {keys:,} keys of {VALUE_SIZE} bytes. "

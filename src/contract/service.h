@@ -206,9 +206,10 @@ struct service {
     void (*checkpoint_end)(void *self);
 
     /* Of a service that can write only what has changed; else all three are NULL. The first two stand in the place of
-     * checkpoint_begin. A *base* has the usual bytes, and the service notes what changes from then on, until the next
-     * base or a restore (false: it cannot, and this is a plain checkpoint). An *increment* has what changed since the
-     * base. It is restored from its own bytes, then a u64 and so many bytes to pass over, then the bytes of the base.
+     * checkpoint_begin. A *base* has the usual format, but its bytes may differ between members. The service notes what
+     * changes from then on, until the next base or a restore (false: it cannot, and this is a plain checkpoint). An
+     * *increment* has what changed since the base. It is restored from its own bytes, then a u64 and so many bytes to
+     * pass over, then the bytes of the base.
      * `unchanged_bytes` is about how much of bytes_used an increment would leave to the base now. */
     bool (*checkpoint_begin_base)(void *self);
     void (*checkpoint_begin_increment)(void *self);

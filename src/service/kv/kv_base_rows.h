@@ -1,9 +1,9 @@
 /* Which parts of large values the base of increments has (kv_changes.h), so that an increment need not write them.
  *
  * While a base is written, the items of its large values are numbered through, and each block is labelled with the
- * number of its first item (items.h). No number is used twice, also not by a later base. A block loses its label when it
- * changes. So a block whose label is among the numbers of a key holds the same items as that key's value in the base,
- * and the label says where. That needs no old versions, and no command has to report what it did.
+ * number of its first item (items.h). No number is used twice, also not by a later base. A block loses its label when
+ * it changes. So a block whose label is among the numbers of a key holds the same items as that key's value in the
+ * base, and the label says where. That needs no old versions, and no command has to report what it did.
  *
  * A value can refer only to the same key in the base. So after a RENAME it is written whole. Two values that share
  * blocks after a COPY share their labels too, and only the one that the base wrote last can use them.

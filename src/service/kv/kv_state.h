@@ -70,7 +70,7 @@ struct kv_checkpoint {
     uint64_t labels_end;     /* behind the last run */
     uint32_t blocks_left;    /* that this call may still pass over */
     struct buffer early;     /* entries of this database that are written out of their turn */
-    struct span string; /* what is left to write of the last entry's value; its block stays until then */
+    struct span string;      /* what is left to write of the last entry's value; its block stays until then */
 };
 
 /* A state that is being read (kv_restore.c). */
@@ -449,8 +449,8 @@ void kv_restore_close(struct kv *kv);
  *   item     = u32 key size, u32 value size, key, value
  *
  * The value of what is no string is a u64: so many items follow. What they mean stands in each type's header, and is
- * part of the format. The bytes of a plain checkpoint are a function of the state alone, whatever happened while they were
- * written.
+ * part of the format. The bytes of a plain checkpoint are a function of the state alone, whatever happened while they
+ * were written.
  *
  * Format 3 is an increment (kv_changes.h). It has the header of format 2, and for each database:
  *
@@ -459,8 +459,8 @@ void kv_restore_close(struct kv *kv);
  *   record   = u8 1, u32 range in which the base is outdated; or u8 2, entry
  *   run      = u32 CHECKPOINT_RUN, u32 number of items, u64 rank of the first
  *
- * From LEVEL_RUNS on, a run may stand among an entry's items. It stands for so many items of the same key's value in the
- * base. An entry's runs ascend, and do not overlap.
+ * From LEVEL_RUNS on, a run may stand among an entry's items. It stands for so many items of the same key's value in
+ * the base. An entry's runs ascend, and do not overlap.
  *
  * The gap and the base follow (contract/service.h). A service that wraps this one may have put u32 magic, u32 size and
  * so many bytes in front of the base's header. */
