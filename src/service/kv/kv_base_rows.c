@@ -1,5 +1,4 @@
-/* The large values of a base (kv_base_rows.h): a row of its own for each database, from a key to its struct base_row.
- */
+/* The large values of a base (kv_base_rows.h): each database has a row from a key to its struct base_row. */
 #include "service/kv/kv_base_rows.h"
 
 #include "base/compare.h"

@@ -61,11 +61,36 @@ static void a_checkpoint_that_is_cut_anywhere_fails_and_frees_everything(void **
     kv_test_free(test);
 }
 
+static void a_value_is_put_together_from_an_increment_and_its_base(void **state)
+{
+    (void)state;
+    struct kv_test *test = kv_test_start();
+    struct buffer base = {.heap = test->other}, increment = base, whole = base, file, other;
+    char line[300];
+    for (int i = 0; i < 30; i++) {
+        snprintf(line, sizeof line, "RPUSH list x%0200d", i);
+        kv_test_run(test, line);
+    }
+    kv_test_base(test, &base);
+    expect(test, "LSET list 15 new", "+OK|");
+    assert_true(kv_test_increment(test, &increment, buffer_span(&base)) < base.size / 2);
+    kv_test_checkpoint(test, &whole, 4096);
+    kv_collect(test->kv, UINT32_MAX);
+
+    assert_int_equal(convert(test, buffer_span(&whole), 4096, &file), CONVERSION_GOES_ON);
+    for (size_t size = 1; size < increment.size; size += 37)
+        assert_int_equal(convert(test, span_of(increment.data, size), 100, &other), CONVERSION_FAILED);
+    assert_int_equal(convert(test, buffer_span(&increment), 7, &other), CONVERSION_GOES_ON);
+    assert_true(span_equal(buffer_span(&file), buffer_span(&other)));
+    kv_test_free(test);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_increment_gives_the_file_of_the_whole_state_however_it_is_split),
         cmocka_unit_test(a_checkpoint_that_is_cut_anywhere_fails_and_frees_everything),
+        cmocka_unit_test(a_value_is_put_together_from_an_increment_and_its_base),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
