@@ -66,21 +66,25 @@ include(cmake/lessons.cmake)
 
 add_executable(lockstep-lab lab/cli/main.c)
 target_link_libraries(lockstep-lab PRIVATE lockstep_lab_cli)
+set_target_properties(lockstep-lab PROPERTIES LOCKSTEP_LINKS_WHOLE ON)
 include(cmake/own.cmake)
 install(TARGETS lockstep-lab RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/lockstep)
 
 include(cmake/plugins.cmake)
 add_custom_target(programs DEPENDS lockstep lockstep-lab lessons)
 
-# Optimising across files compiles a file twice, so only the slow build, with a profile, does it for code that serves no
-# requests.
+# Optimising across files compiles a file twice, so only the slow build, with a profile, does it for code that neither
+# serves requests nor runs in each step of the simulator.
 if(LOCKSTEP_PROFILE)
-  set_target_properties(lockstep-lab PROPERTIES LOCKSTEP_LINKS_WHOLE ON)
   lockstep_use_profile(lockstep)
   lockstep_use_profile(lockstep-lab)
 elseif(LOCKSTEP_LTO)
-  foreach(module tools admin trace lab_cli lab host_replay host_explore host_light host_world lessons library_protocol
-      check group host_embedded host_stations library)
+  foreach(module tools admin trace lab_cli host_replay host_explore host_light lessons library_protocol
+      group host_embedded library)
     target_compile_options(lockstep_${module} PRIVATE -fno-lto)
+  endforeach()
+  # A turn is a long row of short functions, most of which find nothing to do. Without a profile, gcc inlines few of them.
+  foreach(module base contract protocol storage node access front host_fronts host_world host_stations)
+    target_compile_options(lockstep_${module} PRIVATE --param=max-inline-insns-auto=60)
   endforeach()
 endif()

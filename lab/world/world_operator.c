@@ -37,7 +37,7 @@ static bool newest_roster(const struct world *world, struct roster *out)
 
 void operator_introduce(struct process *process)
 {
-    struct roster roster;
+    struct roster roster = {0};
     uint32_t count = 0;
     if (!newest_roster(process->world, &roster) || roster.instance == 0)
         return;
@@ -92,7 +92,7 @@ bool operator_do(struct world *world, const struct plan_item *item)
 void operator_draw(struct world *world)
 {
     struct random *random = &world->faults.random;
-    struct roster roster;
+    struct roster roster = {0};
     if (!newest_roster(world, &roster))
         return;
     struct plan_item item = {.kind = PLAN_MEMBERS, .at_ns = world->now_ns};
@@ -149,7 +149,7 @@ void operator_stepped(struct process *process, const struct event *event)
 
 bool operator_seats(const struct world *world, uint32_t place)
 {
-    struct roster roster;
+    struct roster roster = {0};
     if (world->options.followers)
         return place < world->options.founders || world->processes[place].life > 0 ||
                (newest_roster(world, &roster) && place < roster.highest);
