@@ -16,8 +16,21 @@
 __attribute__((target("sse4.2"))) static uint32_t of_short(uint32_t seed, const uint8_t *at, size_t size)
 {
     unsigned long long wide = ~seed;
-    for (; size >= 8; size -= 8, at += 8)
+    for (const uint8_t *end = at + (size & ~(size_t)31); at != end; at += 32) {
         wide = __builtin_ia32_crc32di(wide, load_u64(at));
+        wide = __builtin_ia32_crc32di(wide, load_u64(at + 8));
+        wide = __builtin_ia32_crc32di(wide, load_u64(at + 16));
+        wide = __builtin_ia32_crc32di(wide, load_u64(at + 24));
+    }
+    if (size & 16) {
+        wide = __builtin_ia32_crc32di(wide, load_u64(at));
+        wide = __builtin_ia32_crc32di(wide, load_u64(at + 8));
+        at += 16;
+    }
+    if (size & 8) {
+        wide = __builtin_ia32_crc32di(wide, load_u64(at));
+        at += 8;
+    }
     uint32_t crc = (uint32_t)wide;
     if (size & 4)
         crc = __builtin_ia32_crc32si(crc, load_u32(at));

@@ -58,15 +58,23 @@ void header_decode(const uint8_t in[HEADER_SIZE], struct header *out)
     out->synced = load_u64(in + AT_SYNCED);
 }
 
-uint32_t header_crc(uint32_t seed, const uint8_t encoded[HEADER_SIZE], struct span head, struct span tail)
+/* Not inlined, so that a message need not save its registers. */
+__attribute__((noinline)) static uint32_t crc_of_pieces(uint32_t seed, const uint8_t encoded[HEADER_SIZE],
+                                                        struct span head, struct span tail)
 {
-    size_t adjoining = head.data == encoded + HEADER_SIZE ? head.size : 0; /* as in a message: then in one go */
-    uint32_t crc = crc32c(seed, encoded + AT_LENGTH, HEADER_SIZE - AT_LENGTH + adjoining);
-    if (head.size > adjoining)
+    uint32_t crc = crc32c(seed, encoded + AT_LENGTH, HEADER_SIZE - AT_LENGTH);
+    if (head.size > 0)
         crc = crc32c(crc, head.data, head.size);
     if (tail.size > 0)
         crc = crc32c(crc, tail.data, tail.size);
     return crc;
+}
+
+uint32_t header_crc(uint32_t seed, const uint8_t encoded[HEADER_SIZE], struct span head, struct span tail)
+{
+    if (head.data == encoded + HEADER_SIZE && tail.size == 0) /* as in a message */
+        return crc32c(seed, encoded + AT_LENGTH, HEADER_SIZE - AT_LENGTH + head.size);
+    return crc_of_pieces(seed, encoded, head, tail);
 }
 
 void header_seal(uint32_t seed, struct header *header, struct span head, struct span tail, uint8_t out[HEADER_SIZE])

@@ -34,13 +34,17 @@ static inline struct span get_span(const uint8_t *from)
     return value;
 }
 
+static inline const struct field *fields_end(const struct message_type *type)
+{
+    return type->field_count > 0 ? type->fields + type->field_count : type->fields;
+}
+
 size_t message_encode(const struct message_type *type, const void *body, uint8_t *out, struct span *tail)
 {
     invariant(type->struct_size <= MESSAGE_STRUCT_SIZE_MAX, "a declared message fits its bound");
     uint8_t *at = out;
     *tail = (struct span){0};
-    for (uint32_t i = 0; i < type->field_count; i++) {
-        const struct field *field = &type->fields[i];
+    for (const struct field *field = type->fields, *end = fields_end(type); field != end; field++) {
         const uint8_t *from = member(body, field);
         switch (field->kind) {
         case FIELD_U8:
@@ -96,8 +100,7 @@ bool message_decode(const struct message_type *type, struct span bytes, void *ou
 {
     const uint8_t *at = bytes.data;
     size_t rest = bytes.size;
-    for (uint32_t i = 0; i < type->field_count; i++) {
-        const struct field *field = &type->fields[i];
+    for (const struct field *field = type->fields, *end = fields_end(type); field != end; field++) {
         uint8_t *to = (uint8_t *)out + field->offset;
         size_t size = 0;
         switch (field->kind) {

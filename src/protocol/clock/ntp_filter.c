@@ -16,6 +16,9 @@ bool ntp_sample_of(int64_t asked_ns, int64_t remote_ns, int64_t answered_ns, str
 
 int64_t ntp_drift_ns(int64_t duration_ns, int64_t rate_ppb)
 {
+    /* For two minutes at a rate of some per cent, the product fits. */
+    if ((uint64_t)duration_ns >> 37 == 0 && (uint64_t)rate_ppb >> 26 == 0)
+        return (int64_t)(((uint64_t)duration_ns * (uint64_t)rate_ppb + NS_PER_S - 1) / NS_PER_S);
     return duration_ns / NS_PER_S * rate_ppb + (duration_ns % NS_PER_S * rate_ppb + NS_PER_S - 1) / NS_PER_S;
 }
 
@@ -34,18 +37,27 @@ bool ntp_filter_add(struct ntp_filter *filter, struct ntp_sample sample)
     return true;
 }
 
+static inline struct ntp_sample aged(struct ntp_sample sample, int64_t now_ns, int64_t divergence_ppb)
+{
+    sample.error_ns += ntp_drift_ns(now_ns - sample.asked_ns, divergence_ppb);
+    return sample;
+}
+
 bool ntp_filter_read(const struct ntp_filter *filter, int64_t now_ns, int64_t divergence_ppb, struct ntp_sample *out)
 {
-    for (uint32_t i = 0; i < filter->count; i++) {
-        struct ntp_sample aged = filter->samples[i];
-        aged.error_ns += ntp_drift_ns(now_ns - aged.asked_ns, divergence_ppb);
-        int64_t apart_ns = i > 0 ? aged.offset_ns - out->offset_ns : 0;
-        if (i > 0 && (apart_ns < 0 ? -apart_ns : apart_ns) > aged.error_ns + out->error_ns)
+    if (filter->count == 0)
+        return false;
+    struct ntp_sample best = aged(filter->samples[0], now_ns, divergence_ppb);
+    for (uint32_t i = 1; i < filter->count; i++) {
+        struct ntp_sample older = aged(filter->samples[i], now_ns, divergence_ppb);
+        int64_t apart_ns = older.offset_ns - best.offset_ns;
+        if ((apart_ns < 0 ? -apart_ns : apart_ns) > older.error_ns + best.error_ns)
             break;
-        if (i == 0 || aged.error_ns < out->error_ns)
-            *out = aged;
+        if (older.error_ns < best.error_ns)
+            best = older;
     }
-    return filter->count > 0;
+    *out = best;
+    return true;
 }
 
 static uint32_t depth_at(const struct ntp_interval *intervals, uint32_t count, int64_t point)

@@ -80,12 +80,25 @@ static void the_intersection_is_that_of_counting_each_point(void **state)
     assert_int_equal(ntp_median((int64_t[]){INT64_MAX, -INT64_MAX}, 2), 0);
 }
 
+static void a_drift_is_rounded_up_however_large(void **state)
+{
+    (void)state;
+    for (int64_t seconds = 1; seconds < 1000000; seconds *= 2) {
+        for (int64_t rate_ppb = 1; rate_ppb < NS_PER_S; rate_ppb *= 3) {
+            assert_int_equal(ntp_drift_ns(seconds * NS_PER_S - 1, rate_ppb), seconds * rate_ppb);
+            assert_int_equal(ntp_drift_ns(seconds * NS_PER_S, rate_ppb), seconds * rate_ppb);
+            assert_int_equal(ntp_drift_ns(seconds * NS_PER_S + 1, rate_ppb), seconds * rate_ppb + 1);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(asymmetry_shifts_the_offset_by_half_of_it),
         cmocka_unit_test(the_fastest_of_eight_counts_until_the_clock_is_set),
         cmocka_unit_test(the_intersection_is_that_of_counting_each_point),
+        cmocka_unit_test(a_drift_is_rounded_up_however_large),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -86,7 +86,8 @@ static void collect(struct kv *kv, uint64_t bytes)
 void kv_collect(struct kv *kv, uint64_t bytes)
 {
     uint64_t discarded = kv->pool.discarded; /* what they fall into does not count */
-    collect(kv, bytes);
+    if (kv->garbage != NULL || kv->pool.garbage != NULL)
+        collect(kv, bytes);
     kv->pool.discarded = kv->garbage != NULL || kv->pool.garbage != NULL ? discarded : 0;
     kv->figures.freed += discarded - kv->pool.discarded;
 }

@@ -298,6 +298,12 @@ uint64_t raft_last_index(const void *self)
     return raft_log_last_index(&((const struct raft *)self)->log);
 }
 
+uint64_t raft_last_position(const void *self)
+{
+    const struct raft_log *log = &((const struct raft *)self)->log;
+    return raft_log_count(log) > 0 ? raft_log_at(log, log->tail - 1)->position : 0;
+}
+
 bool raft_entry_at(const void *member, uint64_t index, uint64_t *term, uint64_t *first, uint32_t *count,
                    uint64_t *position)
 {

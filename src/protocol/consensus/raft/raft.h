@@ -148,6 +148,7 @@ uint32_t raft_voted_for(const void *self);       /* in this term; 0: nobody yet 
 uint64_t raft_commit_index(const void *self);
 uint64_t raft_first_index(const void *self);     /* of the log kept in memory; last + 1 when it is empty */
 uint64_t raft_last_index(const void *self);
+uint64_t raft_last_position(const void *self); /* of the last entry's record; 0 when the log in memory is empty */
 
 /* The entry that covers `index`; false when the log does not hold it. */
 bool raft_entry_at(const void *self, uint64_t index, uint64_t *term, uint64_t *first, uint32_t *count,

@@ -64,6 +64,8 @@ void peers_create(struct peers *peers, struct heap *heap, const struct group_spe
 
 struct peer *peers_find(const struct peers *peers, uint32_t node)
 {
+    if (node - 1 < peers->count && peers->list[node - 1].node == node) /* ids often count from 1 */
+        return &peers->list[node - 1];
     uint32_t low = 0, high = peers->count;
     while (low < high) {
         uint32_t middle = (low + high) / 2;
