@@ -319,6 +319,7 @@ void sim_options_read(struct sim_options *options, int argc, char **argv)
     options->campaign =
         (struct campaign_options){.seed_first = 1, .seed_last = 1, .jobs = 1, .replay = options->replay};
     campaign_defaults(protocol, &options->campaign.world);
+    options->campaign.world.polls_seldom = true;
     options->claimed = options->campaign.world.faults;
     char quoted[SIM_PATH_SIZE];
     if (own_path(protocol) != NULL && strlen(words_for_shell(argv[1], quoted, sizeof quoted)) > SIM_PATH_MAX)

@@ -85,6 +85,15 @@ static const char *add_news(struct facts_run *run, uint32_t place, const struct 
     return broken;
 }
 
+/* Not inlined, since most steps change nothing. */
+__attribute__((noinline)) static const char *take_rows(struct facts_run *run, uint32_t place,
+                                                       const struct fact_rows *rows)
+{
+    run->spare = run->now[place];
+    run->now[place] = *rows;
+    return add_news(run, place, &run->spare);
+}
+
 static const char *on_stepped(void *context, uint32_t place, const struct event *event)
 {
     struct facts_run *run = context;
@@ -99,11 +108,7 @@ static const char *on_stepped(void *context, uint32_t place, const struct event 
         run->property->look(view, &rows);
     else
         run->property->tell(view->self, &rows);
-    if (rows.unchanged)
-        return NULL;
-    run->spare = run->now[place];
-    run->now[place] = rows;
-    return add_news(run, place, &run->spare);
+    return rows.unchanged ? NULL : take_rows(run, place, &rows);
 }
 
 struct world_watch facts_run_begin(struct facts_run *run)

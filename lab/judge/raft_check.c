@@ -19,6 +19,7 @@ const struct raft_accessors RAFT_ACCESSORS = {
     .commit_index = raft_commit_index,
     .first_index = raft_first_index,
     .last_index = raft_last_index,
+    .last_position = raft_last_position,
     .recovering = consensus_recovering,
     .entry_at = raft_entry_at,
 };
@@ -131,37 +132,42 @@ static void state_range(const struct telling *telling, enum raft_fact kind, uint
         state(telling, kind, &entry, telling->look->term(telling->view->self));
 }
 
-void raft_state_facts(const struct raft_accessors *look, const struct explore_view *view, struct fact_rows *out)
+/* Not inlined, since most steps bring none. */
+__attribute__((noinline)) static void state_news(const struct telling *telling)
 {
-    struct told *told = view->memo;
-    struct telling telling = {.look = look, .view = view, .before = *told, .out = out};
-    const struct told *before = &telling.before;
+    const struct told *before = &telling->before, *told = &telling->now;
+    const struct explore_view *view = telling->view;
+    struct fact_rows *out = telling->out;
     struct entry end = {0};
-    told->last = look->last_index(view->self);
-    if (entry_at(&telling, told->last, &end) && end.position > told->position)
-        told->position = end.position;
-    told->stored = view->stored;
-    told->commit = view->up ? look->commit_index(view->self) : 0;
-    told->led = view->up && look->role(view->self) == CONSENSUS_LEADER ? look->term(view->self) : 0;
-    out->unchanged = told->position == before->position && told->stored == before->stored &&
-                     told->commit == before->commit && told->led == before->led;
-    if (out->unchanged)
-        return;
-    telling.now = *told;
+    (void)entry_at(telling, told->last, &end);
     bool elected = told->led != 0 && told->led != before->led;
     if (elected)
         fact_state(out, RAFT_LEADS, told->led, 0, view->spec->self);
     uint32_t first = out->count;
     if (told->stored > before->stored)
-        state_stored(&telling, end);
-    state_appended(&telling, end);
+        state_stored(telling, end);
+    state_appended(telling, end);
     turn_round(out, first);
     if (elected)
-        state_range(&telling, RAFT_LEADS_WITH, before->commit, told->last);
+        state_range(telling, RAFT_LEADS_WITH, before->commit, told->last);
     if (told->commit > before->commit)
-        state_range(&telling, RAFT_COMMITS, before->commit, told->commit);
+        state_range(telling, RAFT_COMMITS, before->commit, told->commit);
     if (told->led != 0 && told->commit == told->last)
         fact_state(out, RAFT_IS_DONE, 0, 0, 0);
+}
+
+void raft_state_facts(const struct raft_accessors *look, const struct explore_view *view, struct fact_rows *out)
+{
+    struct told *memo = view->memo, now = {.last = look->last_index(view->self), .stored = view->stored};
+    uint64_t position = look->last_position(view->self);
+    now.position = position > memo->position ? position : memo->position;
+    now.commit = view->up ? look->commit_index(view->self) : 0;
+    now.led = view->up && look->role(view->self) == CONSENSUS_LEADER ? look->term(view->self) : 0;
+    out->unchanged = now.position == memo->position && now.stored == memo->stored && now.commit == memo->commit &&
+                     now.led == memo->led;
+    if (!out->unchanged)
+        state_news(&(struct telling){.look = look, .view = view, .before = *memo, .now = now, .out = out});
+    *memo = now;
 }
 
 /* ---- a member's word ---- */

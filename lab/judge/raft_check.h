@@ -35,6 +35,7 @@ struct raft_accessors {
     uint64_t (*commit_index)(const void *raft);
     uint64_t (*first_index)(const void *raft);
     uint64_t (*last_index)(const void *raft);
+    uint64_t (*last_position)(const void *raft);
     bool (*recovering)(const void *raft);
     bool (*entry_at)(const void *raft, uint64_t index, uint64_t *term, uint64_t *first, uint32_t *count,
                      uint64_t *position);

@@ -83,6 +83,13 @@ static bool fake_entry_at(const void *raft, uint64_t index, uint64_t *term, uint
     return false;
 }
 
+static uint64_t fake_last_position(const void *raft)
+{
+    uint64_t term, first, position;
+    uint32_t count;
+    return fake_entry_at(raft, fake_last(raft), &term, &first, &count, &position) ? position : 0;
+}
+
 static const struct raft_accessors fake_accessors = {
     .term = fake_term,
     .role = fake_role,
@@ -90,6 +97,7 @@ static const struct raft_accessors fake_accessors = {
     .commit_index = fake_commit,
     .first_index = fake_first,
     .last_index = fake_last,
+    .last_position = fake_last_position,
     .recovering = fake_recovering,
     .entry_at = fake_entry_at,
 };

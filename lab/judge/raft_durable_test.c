@@ -51,10 +51,18 @@ static bool entry_at(const void *raft, uint64_t index, uint64_t *term, uint64_t 
     return true;
 }
 
+static uint64_t last_position(const void *raft)
+{
+    uint64_t term, first, position;
+    uint32_t count;
+    return entry_at(raft, last_index(raft), &term, &first, &count, &position) ? position : 0;
+}
+
 static const struct raft_accessors accessors = {.role = role,
                                                 .commit_index = commit_index,
                                                 .first_index = first_index,
                                                 .last_index = last_index,
+                                                .last_position = last_position,
                                                 .entry_at = entry_at,
                                                 .term = term_of};
 

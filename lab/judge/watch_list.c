@@ -36,8 +36,9 @@ static void effect(void *context, uint32_t place, const struct effect *written)
 
 static const char *stepped(void *context, uint32_t place, const struct event *event)
 {
-    for (const struct world_watch *watch = first(context), *last = end(context); watch < last; watch++) {
-        const char *broken = watch->stepped != NULL ? watch->stepped(watch->context, place, event) : NULL;
+    const struct watch_list *list = context;
+    for (const struct world_watch *const *at = list->of_steps; *at != NULL; at++) {
+        const char *broken = (*at)->stepped((*at)->context, place, event);
         if (broken != NULL)
             return broken;
     }
@@ -46,9 +47,9 @@ static const char *stepped(void *context, uint32_t place, const struct event *ev
 
 static void sent(void *context, uint32_t place, uint32_t to, struct span message)
 {
-    for (const struct world_watch *watch = first(context), *last = end(context); watch < last; watch++)
-        if (watch->sent != NULL)
-            watch->sent(watch->context, place, to, message);
+    const struct watch_list *list = context;
+    for (const struct world_watch *const *at = list->of_messages; *at != NULL; at++)
+        (*at)->sent((*at)->context, place, to, message);
 }
 
 static const char *applied(void *context, uint32_t place, const struct delivery *delivery)
@@ -82,10 +83,16 @@ struct world_watch watch_list_all(struct watch_list *list)
                               .stepped = stepped,
                               .applied = applied,
                               .turned = turned};
+    const struct world_watch **of_steps = list->of_steps, **of_messages = list->of_messages;
     /* Of these there are many, and often nobody listens. */
     for (const struct world_watch *watch = first(list); watch < end(list); watch++) {
         all.effect = watch->effect != NULL ? effect : all.effect;
         all.sent = watch->sent != NULL ? sent : all.sent;
+        if (watch->stepped != NULL)
+            *of_steps++ = watch;
+        if (watch->sent != NULL)
+            *of_messages++ = watch;
     }
+    *of_steps = *of_messages = NULL;
     return all;
 }

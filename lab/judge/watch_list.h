@@ -10,6 +10,8 @@ enum { WATCH_LIST_MAX = 5 };
 struct watch_list {
     struct world_watch watches[WATCH_LIST_MAX];
     uint32_t count;
+    /* Those that want to hear of steps, and of messages; each list ends with NULL. */
+    const struct world_watch *of_steps[WATCH_LIST_MAX + 1], *of_messages[WATCH_LIST_MAX + 1];
 };
 
 void watch_list_add(struct watch_list *list, struct world_watch watch);

@@ -48,6 +48,7 @@ enum {
     DISTANT_HEALED_ROUND_TRIPS = 50, /* by which the healed phase of distant nodes is longer */
     QUIET_S = 3,                     /* at the end nobody asks, so that everybody can catch up */
     WATCHDOG_ENTRIES_A_NS = 100000,
+    POLLED_ONE_IN = 10,
 };
 
 /* ---- violations ---- */
@@ -261,6 +262,14 @@ static void draw_disks(struct world *world)
         world->processes[i].disk.capacity_bytes = SMALL_DISK_BYTES + 3 * data_bytes;
 }
 
+/* Which of each ten is drawn, because other choices go by the seed's remainder. */
+bool world_polls_idle_parts(const struct world_options *options)
+{
+    uint64_t before = options->seed - 1;
+    return !options->polls_seldom ||
+           before % POLLED_ONE_IN == world_key(before / POLLED_ONE_IN, KEY_POLL, 0, 0) % POLLED_ONE_IN;
+}
+
 static struct world *make(void *region, size_t region_size, const struct world_options *options,
                           struct world_result *result)
 {
@@ -273,6 +282,7 @@ static struct world *make(void *region, size_t region_size, const struct world_o
     world->member_count = options->node_count;
     world->node_count = world_process_count(options);
     world->workload = workload_of(options);
+    world->polls = world_polls_idle_parts(options);
     world->raw = !world->workload->speaks_resp;
     schedule_init(&world->schedule, heap);
     draw_tuning(world);
@@ -315,28 +325,30 @@ static void heal(struct world *world)
         client_heal(world, &world->clients[i]);
 }
 
+static struct process *process_of(const struct world *world, const struct schedule_entry *entry)
+{
+    struct process *process = &world->processes[entry->target % WORLD_TWIN];
+    return (entry->target & WORLD_TWIN) != 0 ? process->twin : process;
+}
+
 static void happen(struct world *world, const struct schedule_entry *entry)
 {
-    uint32_t place = entry->target % WORLD_TWIN;
-    struct process *process = &world->processes[place < world->node_count ? place : 0];
-    if ((entry->target & WORLD_TWIN) != 0)
-        process = process->twin;
     switch ((enum world_kind)entry->kind) {
     case WORLD_WAKE:
-        process_run_guarded(process);
+        process_run_guarded(process_of(world, entry));
         break;
     case WORLD_TIMER:
-        process_timer(process);
+        process_timer(process_of(world, entry));
         break;
     case WORLD_BOOT:
-        process_boot_guarded(process);
+        process_boot_guarded(process_of(world, entry));
         break;
     case WORLD_PACKET:
         link_packet(world, entry->object);
         break;
     case WORLD_DISK_DONE:
-        link_disk_done(process, entry->object);
-        moments_rest(process, true);
+        link_disk_done(process_of(world, entry), entry->object);
+        moments_rest(process_of(world, entry), true);
         break;
     case WORLD_CONNECT:
         link_connect(world, entry->target >> 8, entry->target & 0xff);
@@ -372,13 +384,13 @@ static void happen(struct world *world, const struct schedule_entry *entry)
         acts_end(world, (uint64_t)(uintptr_t)entry->object);
         break;
     case WORLD_ADVERSARY:
-        adversary_act(process, entry->object);
+        adversary_act(process_of(world, entry), entry->object);
         break;
     case WORLD_ATTACK:
-        attack_act(process);
+        attack_act(process_of(world, entry));
         break;
     case WORLD_OUTSIDE:
-        desk_answer_arrives(process, (uint64_t)(uintptr_t)entry->object);
+        desk_answer_arrives(process_of(world, entry), (uint64_t)(uintptr_t)entry->object);
         break;
     case WORLD_ALARM:
         world->options.alarm.rings(world->options.alarm.context, world, (uint64_t)(uintptr_t)entry->object);

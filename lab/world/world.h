@@ -169,6 +169,7 @@ struct world_options {
     bool greedy;        /* machines are small and slow (world_greed.h), also where that is not drawn */
     bool increments;    /* checkpoints may be incremental, however little data there is */
     bool timed_rounds;  /* the protocol relies on known bounds: its rounds end by time */
+    bool polls_seldom;  /* see world_polls_idle_parts */
     int64_t time_ns;    /* of the run; the healed phase adds to it where it would be too short */
     uint32_t faults;    /* enum world_fault, those that may be drawn */
     uint32_t claims;    /* enum world_fault, those that are inside the contract; 0: those that the card claims */
@@ -225,6 +226,11 @@ static inline uint32_t world_founders(const struct world_options *options)
 {
     return options->founders != 0 ? options->founders : options->node_count;
 }
+
+/* Are the idle parts of nodes and fronts asked after each turn whether they have work? That takes a tenth of a run's
+ * time, and changes none of its events. With `polls_seldom` it is done for one of the seeds 1 to 10, one of 11 to 20,
+ * and so on; else for all. */
+bool world_polls_idle_parts(const struct world_options *options);
 
 /* Do the clients read and write keys, so that their history can be checked for linearizability? */
 bool world_has_keys(const struct world_options *options);

@@ -13,6 +13,11 @@
 
 enum { RUNS_A_LOOK = 16 };
 
+static int64_t steady_ns(const struct process *process)
+{
+    return process->clock.frozen ? -1 : process->world->now_ns - process->clock.steady_ns - NS_PER_US;
+}
+
 struct world_clock world_clock(const struct world *world, uint32_t place)
 {
     const struct process *process = &world->processes[place];
@@ -20,7 +25,7 @@ struct world_clock world_clock(const struct world *world, uint32_t place)
         .monotone_ns = process_mono_ns(process, world->now_ns),
         .wall_ns = process_wall_ns(process, world->now_ns),
         .drift_ppb = process->clock.drift_ppb,
-        .steady_ns = process->clock.frozen ? -1 : world->now_ns - process->clock.steady_ns - NS_PER_US,
+        .steady_ns = steady_ns(process),
     };
 }
 
@@ -28,8 +33,7 @@ struct world_clock world_clock(const struct world *world, uint32_t place)
 static bool are_steady(const struct process *one, const struct process *other, int64_t age_ns)
 {
     int64_t true_ns = age_ns + (one->clock.drift_ppb < 0 ? ntp_drift_ns(age_ns, -2 * one->clock.drift_ppb) : 0) + 1;
-    return world_clock(one->world, one->place).steady_ns > true_ns && !other->turned &&
-           world_clock(one->world, other->place).steady_ns > true_ns;
+    return steady_ns(one) > true_ns && !other->turned && steady_ns(other) > true_ns;
 }
 
 static void compare(const struct process *process, const char *what, uint32_t of, struct clock_figure said,
@@ -60,28 +64,30 @@ static bool judge_reading(const struct process *process, const struct process *o
     return true;
 }
 
-void clocks_turned(const struct process *process, int64_t at_ns)
+/* Not inlined, so that the other turns need not make room for its arrays. */
+__attribute__((noinline)) static void judge_report(const struct process *process, int64_t at_ns)
 {
     struct world *world = process->world;
-    if (process->place >= world->member_count || process->twin_of != NULL || process->runs % RUNS_A_LOOK != 0 ||
-        world->member_count > NTP_CLOCKS_MAX)
-        return;
-    const struct clock_report report = node_clock_report(process->node);
-    int64_t chimes_ns[NTP_CLOCKS_MAX] = {0}, farthest_ns = 0, earliest_ns = 0, latest_ns = 0;
+    uint32_t ids[NTP_CLOCKS_MAX];
+    struct clock_reading readings[NTP_CLOCKS_MAX];
+    const struct clock_report report = node_clock_report_in_full(process->node, ids, readings);
+    int64_t chimes_ns[NTP_CLOCKS_MAX], drifts_ppb[NTP_CLOCKS_MAX], farthest_ns = 0, earliest_ns = 0, latest_ns = 0;
+    int64_t own_ns = process_wall_ns(process, at_ns);
     uint32_t chimers = !report.falseticker;
-    int64_t drifts_ppb[NTP_CLOCKS_MAX] = {0};
     bool all_count = true, drifts_count = report.drift_ppb.known;
-    for (const struct process *other = world->processes; other < world->processes + world->member_count; other++) {
-        const struct clock_reading reading = node_clock_reading(process->node, other->id);
-        if (!reading.offset_ns.known)
+    chimes_ns[0] = drifts_ppb[0] = 0;
+    for (uint32_t i = 1; i < report.compared; i++) {
+        if (ids[i] > world->member_count)
             continue;
-        int64_t ahead_ns = process_wall_ns(other, at_ns) - process_wall_ns(process, at_ns);
-        all_count &= judge_reading(process, other, &reading, ahead_ns);
+        const struct process *other = &world->processes[ids[i] - 1];
+        const struct clock_reading *reading = &readings[i];
+        int64_t ahead_ns = process_wall_ns(other, at_ns) - own_ns;
+        all_count &= judge_reading(process, other, reading, ahead_ns);
         earliest_ns = ahead_ns < earliest_ns ? ahead_ns : earliest_ns;
         latest_ns = ahead_ns > latest_ns ? ahead_ns : latest_ns;
-        if (node_clock_is_false(&report, &reading))
+        if (node_clock_is_false(&report, reading))
             continue;
-        drifts_count &= !reading.drift_ppb.known || are_steady(process, other, reading.drift_age_ns);
+        drifts_count &= !reading->drift_ppb.known || are_steady(process, other, reading->drift_age_ns);
         drifts_ppb[chimers] = true_drift_ppb(process, other);
         chimes_ns[chimers++] = ahead_ns;
         farthest_ns = llabs(ahead_ns) > farthest_ns ? llabs(ahead_ns) : farthest_ns;
@@ -99,4 +105,12 @@ void clocks_turned(const struct process *process, int64_t at_ns)
             -ntp_median(chimes_ns, chimers));
     compare(process, "the distance in ns from the farthest truechimer", process->id,
             (struct clock_figure){0, report.bound_ns, true}, farthest_ns);
+}
+
+void clocks_turned(const struct process *process, int64_t at_ns)
+{
+    const struct world *world = process->world;
+    if (process->runs % RUNS_A_LOOK == 0 && process->place < world->member_count && process->twin_of == NULL &&
+        world->member_count <= NTP_CLOCKS_MAX)
+        judge_report(process, at_ns);
 }

@@ -32,6 +32,7 @@ enum world_purpose {
     KEY_OUTSIDE,       /* fate of a connector's answer (place, number) */
     KEY_SLIP,          /* whether a start has a mistaken list of members (place, boot) */
     KEY_DATAGRAM,      /* fate of a client's datagram (client and direction, its request) */
+    KEY_POLL,          /* which of ten seeds polls the idle parts */
 };
 
 /* For who draws often: hash_mix() of this and an ordinal is world_key(). */

@@ -298,27 +298,39 @@ void link_pass(struct process *process, uint32_t to, struct span bytes, uint32_t
         link_put(process, to, bytes, count_max, at_ns);
 }
 
+static void send_to(struct process *process, uint32_t peer, int64_t at_ns, struct cut *cut)
+{
+    if (process->world->options.followers && (process->connected & place_set_of(peer - 1)) == 0)
+        return;
+    struct span bytes = node_output(process->node, peer);
+    if (bytes.size == 0)
+        return;
+    uint32_t count_max = UINT32_MAX;
+    if (cut != NULL)
+        count_max = (uint32_t)random_below(&cut->random, (uint64_t)network_message_count(bytes) + 1);
+    if (cut != NULL && cut->nothing)
+        count_max = 0;
+    if (attack_of(process) != NULL)
+        attack_filter(process, peer - 1, bytes, count_max, at_ns);
+    else
+        link_pass(process, peer - 1, bytes, count_max, at_ns);
+    node_output_sent(process->node, peer, bytes.size);
+}
+
+/* In the order of the ids, whatever order the node keeps its peers in. */
 void link_send(struct process *process, int64_t at_ns, struct cut *cut)
 {
-    bool sparse = process->world->options.followers;
-    for (uint32_t i = 0; i < process->peer_count; i++) {
-        uint32_t peer = process->peers[i];
-        if (sparse && (process->connected & place_set_of(peer - 1)) == 0)
+    uint32_t ids[WORLD_NODES_MAX], count = 0;
+    for (uint32_t place = 0, id; (id = node_next_with_output(process->node, &place)) != 0;) {
+        if (id > process->world->node_count || !may_talk(process, id - 1))
             continue;
-        struct span bytes = node_output(process->node, peer);
-        if (bytes.size == 0)
-            continue;
-        uint32_t count_max = UINT32_MAX;
-        if (cut != NULL)
-            count_max = (uint32_t)random_below(&cut->random, (uint64_t)network_message_count(bytes) + 1);
-        if (cut != NULL && cut->nothing)
-            count_max = 0;
-        if (attack_of(process) != NULL)
-            attack_filter(process, peer - 1, bytes, count_max, at_ns);
-        else
-            link_pass(process, peer - 1, bytes, count_max, at_ns);
-        node_output_sent(process->node, peer, bytes.size);
+        uint32_t at = count++;
+        for (; at > 0 && ids[at - 1] > id; at--)
+            ids[at] = ids[at - 1];
+        ids[at] = id;
     }
+    for (uint32_t i = 0; i < count; i++)
+        send_to(process, ids[i], at_ns, cut);
 }
 
 /* ---- feeding ---- */

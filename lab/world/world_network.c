@@ -16,6 +16,21 @@
 #include "contract/header.h"
 
 enum { CORRUPT_FLIPS_MAX = 3, LATE_LATENCIES = 20 };
+enum { SMALL_PARCEL_BYTES = 192 }; /* each parcel has room for so many, so that any small one can be used again */
+
+static void spare_give(struct network *network, struct network_spares *spares, void *block)
+{
+    if (spares->count < sizeof spares->list / sizeof spares->list[0])
+        spares->list[spares->count++] = block;
+    else
+        heap_free(network->heap, block);
+}
+
+static void spares_free(struct network *network, struct network_spares *spares)
+{
+    while (spares->count > 0)
+        heap_free(network->heap, spares->list[--spares->count]);
+}
 
 void network_init(struct network *network, struct heap *heap, uint64_t seed, uint32_t node_count)
 {
@@ -44,6 +59,8 @@ void network_free(struct network *network)
     heap_free(network->heap, network->extra_latency_ns);
     heap_free(network->heap, network->numbers);
     heap_free(network->heap, network->cuts);
+    spares_free(network, &network->spare_packets);
+    spares_free(network, &network->spare_parcels);
     fates_free(&network->fates);
 }
 
@@ -81,15 +98,29 @@ void network_heal(struct network *network)
     memset(network->extra_latency_ns, 0, links * sizeof *network->extra_latency_ns);
 }
 
-struct parcel *parcel_create(struct heap *heap, struct span bytes)
+static struct parcel *parcel_fill(struct parcel *parcel, struct span bytes)
 {
-    struct parcel *parcel = heap_alloc(heap, sizeof *parcel + bytes.size);
-    invariant(parcel != NULL, "the world's region has room for bytes on their way");
     parcel->references = 1;
     parcel->size = (uint32_t)bytes.size;
     if (bytes.size > 0)
         memcpy(parcel->bytes, bytes.data, bytes.size);
     return parcel;
+}
+
+struct parcel *parcel_create(struct heap *heap, struct span bytes)
+{
+    size_t room = bytes.size > SMALL_PARCEL_BYTES ? bytes.size : SMALL_PARCEL_BYTES;
+    struct parcel *parcel = heap_alloc(heap, sizeof *parcel + room);
+    invariant(parcel != NULL, "the world's region has room for bytes on their way");
+    return parcel_fill(parcel, bytes);
+}
+
+static struct parcel *parcel_take(struct network *network, struct span bytes)
+{
+    struct network_spares *spares = &network->spare_parcels;
+    if (bytes.size > SMALL_PARCEL_BYTES || spares->count == 0)
+        return parcel_create(network->heap, bytes);
+    return parcel_fill(spares->list[--spares->count], bytes);
 }
 
 void parcel_release(struct heap *heap, struct parcel *parcel)
@@ -100,8 +131,11 @@ void parcel_release(struct heap *heap, struct parcel *parcel)
 
 void packet_free(struct network *network, struct packet *packet)
 {
-    parcel_release(network->heap, packet->parcel);
-    heap_free(network->heap, packet);
+    if (packet->parcel->references == 1 && packet->parcel->size <= SMALL_PARCEL_BYTES)
+        spare_give(network, &network->spare_parcels, packet->parcel);
+    else
+        parcel_release(network->heap, packet->parcel);
+    spare_give(network, &network->spare_packets, packet);
 }
 
 /* Size of the message at the start of the bytes. */
@@ -206,7 +240,9 @@ static bool find_fate(struct network *network, uint32_t from, uint32_t to, uint6
 static struct packet *packet_create(struct network *network, uint32_t from, uint32_t to, struct parcel *parcel,
                                     size_t offset, size_t size)
 {
-    struct packet *packet = heap_alloc(network->heap, sizeof *packet);
+    struct network_spares *spares = &network->spare_packets;
+    struct packet *packet = spares->count > 0 ? spares->list[--spares->count]
+                                              : heap_alloc(network->heap, sizeof *packet);
     invariant(packet != NULL, "the world's region has room for a packet");
     *packet = (struct packet){
         .parcel = parcel, .offset = (uint32_t)offset, .size = (uint32_t)size, .from = from, .to = to};
@@ -314,7 +350,7 @@ void network_send(struct network *network, uint32_t from, uint32_t to, struct sp
                               .from = from,
                               .to = to,
                               .now_ns = now_ns,
-                              .parcel = parcel_create(network->heap, bytes),
+                              .parcel = parcel_take(network, bytes),
                               .sink = sink,
                               .context = context};
     bool faulty = network->fates.items.count > 0 || fault_ppm(&network->manner) > 0;

@@ -59,8 +59,16 @@ struct network_illness {
     uint64_t send_omitted, receive_omitted, queued, hastened; /* counters */
 };
 
+/* Blocks of the heap that are kept for the next packets. A few are on their way at a time, and without these the heap
+ * would make and give up a run of blocks for most of them. */
+struct network_spares {
+    void *list[32];
+    uint32_t count;
+};
+
 struct network {
     struct heap *heap;
+    struct network_spares spare_packets, spare_parcels;
     struct network_illness illness;
     uint64_t latency_seed, fate_seed;
     struct network_manner manner;

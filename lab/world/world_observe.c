@@ -18,12 +18,13 @@
 
 static uint64_t fold_body(uint64_t hash, const struct message_type *type, const uint8_t *body)
 {
-    for (uint32_t i = 0; i < type->field_count; i++) {
-        const uint8_t *at = body + type->fields[i].offset;
+    const struct field *field = type->fields;
+    for (uint32_t left = type->field_count; left > 0; left--, field++) {
+        const uint8_t *at = body + field->offset;
         uint64_t word = 0;
         uint32_t half = 0;
         struct span bulk;
-        switch (type->fields[i].kind) {
+        switch (field->kind) {
         case FIELD_U8:
             hash = fold(hash, *at);
             break;

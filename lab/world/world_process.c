@@ -20,6 +20,7 @@
 #include "lab/world/world_mirror.h"
 #include "lab/world/world_proof.h"
 #include "lab/world/world_state.h"
+#include "node/node_idle.h"
 #include "node/node_members.h"
 #include "node/node_scrub.h"
 #include "node/node_suspended.h"
@@ -41,9 +42,12 @@ enum {
 
 /* ---- clocks ---- */
 
-/* elapsed * drift, in parts that 64 bits hold. */
+/* elapsed * drift; in parts, where 64 bits do not hold the product. */
 static int64_t drift_of(const struct clock *clock, int64_t elapsed_ns)
 {
+    int64_t product;
+    if (!__builtin_mul_overflow(elapsed_ns, clock->drift_ppb, &product))
+        return product / NS_PER_S;
     return elapsed_ns / NS_PER_S * clock->drift_ppb + elapsed_ns % NS_PER_S * clock->drift_ppb / NS_PER_S;
 }
 
@@ -616,10 +620,22 @@ static bool is_checked(const struct process *process)
            (!is_large || process->runs % LARGE_CHECK_ONE_IN == 0);
 }
 
+static void check_node(struct process *process, int64_t at_ns)
+{
+    const char *broken = process->world->polls ? node_idle_check(process->node) : NULL;
+    if (broken == NULL)
+        broken = node_check(process->node);
+    if (broken != NULL)
+        world_fail_tagged(process->world, process, broken);
+    clocks_turned(process, at_ns);
+}
+
 static void check_fronts(struct process *process)
 {
     for (const struct open_front *front = process->fronts; front < process->fronts + process->front_count; front++) {
         const char *broken = front->kind->broken_invariant != NULL ? front->kind->broken_invariant(front->state) : NULL;
+        if (broken == NULL && process->world->polls && front->kind->overslept != NULL)
+            broken = front->kind->overslept(front->state);
         if (broken != NULL)
             world_fail_tagged(process->world, process, broken);
     }
@@ -641,11 +657,8 @@ static bool turn(struct process *process)
         die_in_turn(process);
         return false;
     }
-    const char *broken = is_checked(process) ? node_check(process->node) : NULL;
-    if (broken != NULL)
-        world_fail_tagged(process->world, process, broken);
     if (is_checked(process))
-        clocks_turned(process, at_ns);
+        check_node(process, at_ns);
     scrub_turned(process);
     if (process->options.memory_bytes != 0) {
         greed_turned(process);

@@ -295,6 +295,7 @@ struct world {
     int64_t now_ns;
     int64_t heal_at_ns, quiet_at_ns, end_ns;
     bool healed, stopped;
+    bool polls;       /* world_polls_idle_parts */
     bool unborn;      /* its cluster is to begin by itself, and no member has started; see world_birth.c */
     uint64_t cluster; /* the number of one that began so */
     struct schedule schedule;

@@ -213,6 +213,41 @@ static void runs_do_not_allocate(void **state)
     assert_int_equal(malloc_calls, 0);
 }
 
+static void one_seed_of_ten_polls_idle_parts(void **state)
+{
+    (void)state;
+    struct world_options options = options_of("raft", "kv", 1);
+    uint32_t last_digits = 0;
+    for (uint64_t first = 1; first < 1000; first += 10) {
+        uint32_t polled = 0;
+        for (options.seed = first; options.seed < first + 10; options.seed++) {
+            options.polls_seldom = false;
+            assert_true(world_polls_idle_parts(&options));
+            options.polls_seldom = true;
+            polled += world_polls_idle_parts(&options);
+            last_digits |= (uint32_t)world_polls_idle_parts(&options) << options.seed % 10;
+        }
+        assert_int_equal(polled, 1);
+    }
+    assert_int_equal(last_digits, (1 << 10) - 1);
+}
+
+static void the_poll_changes_no_event(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 10; seed++) {
+        struct world_options options = options_of("raft", "kv", seed);
+        struct world_result always, seldom;
+        options.founders = seed % 2 == 0 ? 3 : 0;
+        run(&options, &always);
+        options.polls_seldom = true;
+        run(&options, &seldom);
+        assert_false(always.violated);
+        assert_int_equal(seldom.steps, always.steps);
+        assert_int_equal(seldom.hash, always.hash);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -223,6 +258,8 @@ int main(void)
         cmocka_unit_test(the_laboratory_protocols_run_too),
         cmocka_unit_test(a_violation_from_outside_counts_once),
         cmocka_unit_test(what_a_watch_finds_stops_the_run),
+        cmocka_unit_test(one_seed_of_ten_polls_idle_parts),
+        cmocka_unit_test(the_poll_changes_no_event),
         cmocka_unit_test(runs_do_not_allocate),
     };
     return cmocka_run_group_tests(tests, begin, end);

@@ -138,6 +138,9 @@ struct front_kind {
     /* NULL, or a tag and a sentence that say which of the front's invariants does not hold. The simulator asks after
      * each turn. May be NULL. */
     const char *(*broken_invariant)(const void *front);
+    /* The same of work that the front's turns leave out by mistake. It changes nothing, and may cost more than a turn,
+     * so not every simulated run asks. May be NULL. */
+    const char *(*overslept)(const void *front);
     /* Fills in the first entries of an array of zeros. May be NULL. */
     void (*figures)(const void *front, struct front_figure out[FRONT_FIGURES_MAX]);
     /* What it serves and the same front of another node may not, such as zones. The real host tells the other nodes

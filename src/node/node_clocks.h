@@ -38,6 +38,9 @@ struct clock_report {
 };
 
 struct clock_report node_clock_report(const struct node *node);
+/* The same, and what it rests on. Both arrays need NTP_CLOCKS_MAX entries, and get `compared`: first this node, and
+ * then those whose offset is known. */
+struct clock_report node_clock_report_in_full(const struct node *node, uint32_t *ids, struct clock_reading *readings);
 struct clock_reading node_clock_reading(const struct node *node, uint32_t id);
 /* Is that clock a falseticker? Both must be of the same turn. */
 bool node_clock_is_false(const struct clock_report *report, const struct clock_reading *reading);

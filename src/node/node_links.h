@@ -22,5 +22,7 @@ uint64_t node_link_changes(const struct node *node);
 void node_peer_need(struct node *node, uint32_t id);
 /* The incarnation of that peer's latest start that this node knows of. Without a connection, others tell of it. */
 uint64_t node_peer_latest_start(const struct node *node, uint32_t id);
+/* The id of the next peer for which node_output may have bytes; 0: there is no more. `*place` begins at 0. */
+uint32_t node_next_with_output(const struct node *node, uint32_t *place);
 
 #endif

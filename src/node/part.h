@@ -132,6 +132,7 @@ struct node_part {
     uint64_t messages;
     uint64_t messages_of_gateways; /* those that it takes from gateways and strangers too */
     uint64_t messages_unproven;    /* those that do not count as a sign of life between a gateway and a member */
+    uint64_t messages_routine;     /* those for which the kernel wakes no part; `receive` does where it must */
     void (*receive)(struct node *node, struct peer *from, const struct header *header, struct span body);
     /* Asked before a member gets a message of its protocol or of a gateway; `from` is NULL for its own. False: the part
      * has kept or rejected it. */

@@ -90,6 +90,8 @@ static void turn(struct node *node)
     uint32_t table = balance->digest, report = balance->report_digest;
     balance->active = is_wanted(node);
     balance->next_ns = node->now_ns + (balance->active ? balance_period_ns(node) : LOOK_MS * NS_PER_MS);
+    if (balance->active)
+        node_wake_parts(node);
     bool leads = balance->active && node->members[0]->orderer == node->options->id;
     if (leads != balance->leads)
         balance_forget_reports(node);
@@ -110,9 +112,10 @@ static int64_t next_ns(const struct node *node)
     return balance_of(node)->active ? balance_of(node)->next_ns : INT64_MAX;
 }
 
+/* To look whether the balancer is wanted concerns no other part, and so must not wake them. */
 static int64_t idle_until_ns(const struct node *node)
 {
-    return balance_of(node)->next_ns;
+    return balance_of(node)->active ? balance_of(node)->next_ns : PART_STEADY;
 }
 
 static const char *check(struct node *node)

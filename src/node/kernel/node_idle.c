@@ -5,8 +5,10 @@
  * the earliest deadline of those that are. While any part has work that is not steady, none is left out, since that
  * work may concern the others. So plain reads and updates wake nobody, and few places have to remember to.
  *
- * If one forgets all the same, the work is late but not lost: the parts are also woken by the first turn after
+ * If one forgets all the same, the work is late but not lost: the parts are asked again by the first turn after
  * IDLE_MS_MAX. The simulator reports it (node_idle_check). */
+#include "node/node_idle.h"
+
 #include "base/time.h"
 #include "node/kernel/node_parts.h"
 
@@ -22,7 +24,7 @@ struct poll {
     int64_t until_ns; /* when the first of the idle ones has work */
 };
 
-static void add_idle(struct poll *poll, int place, int64_t until_ns, int64_t next_ns, int64_t poll_ns)
+PARTS_INLINE void add_idle(struct poll *poll, int place, int64_t until_ns, int64_t next_ns, int64_t poll_ns)
 {
     poll->idle.set |= UINT32_C(1) << place;
     poll->idle.next_ns = earlier_ns(poll->idle.next_ns, next_ns);
@@ -32,14 +34,16 @@ static void add_idle(struct poll *poll, int place, int64_t until_ns, int64_t nex
 
 static const struct poll nobody_asked = {{0, INT64_MAX, INT64_MAX}, INT64_MAX};
 
+/* The loops are unrolled like those of node_parts.h. */
 static struct poll poll_node(const struct node *node, uint32_t asked)
 {
     struct poll poll = nobody_asked;
     if (node->arriving)
         poll.until_ns = PART_BUSY;
-    for (int place = 0; place < PART_COUNT && poll.until_ns > node->now_ns; place++) {
+#pragma GCC unroll 32
+    for (int place = 0; place < PART_COUNT; place++) {
         const struct node_part *part = node_parts[place];
-        if ((asked >> place & 1) == 0)
+        if ((asked >> place & 1) == 0 || (part->next_ns != NULL && poll.until_ns <= node->now_ns))
             continue;
         if (part->next_ns == NULL) {
             add_idle(&poll, place, PART_IDLE, INT64_MAX, INT64_MAX);
@@ -54,7 +58,7 @@ static struct poll poll_node(const struct node *node, uint32_t asked)
     return poll;
 }
 
-static bool needs(const struct node_part *part, const struct member *member, enum member_need need)
+PARTS_INLINE bool needs(const struct node_part *part, const struct member *member, enum member_need need)
 {
     return part->busy[need] != NULL && part->busy[need](member);
 }
@@ -64,11 +68,13 @@ static struct poll poll_member(const struct member *member, uint32_t asked)
     struct poll poll = nobody_asked;
     if (!member->started || member->adopting.phase != ADOPT_NONE)
         poll.until_ns = PART_BUSY;
-    for (int place = 0; place < PART_COUNT && poll.until_ns > member->node->now_ns; place++) {
+#pragma GCC unroll 32
+    for (int place = 0; place < PART_COUNT; place++) {
         const struct node_part *part = node_parts[place];
-        if ((asked >> place & 1) == 0)
+        bool has_deadlines = part->member_next_ns != NULL || part->member_poll_ns != NULL;
+        if ((asked >> place & 1) == 0 || (has_deadlines && poll.until_ns <= member->node->now_ns))
             continue;
-        if (part->member_next_ns == NULL && part->member_poll_ns == NULL) {
+        if (!has_deadlines) {
             add_idle(&poll, place, PART_IDLE, INT64_MAX, INT64_MAX);
             continue;
         }
@@ -83,15 +89,19 @@ static struct poll poll_member(const struct member *member, uint32_t asked)
     return poll;
 }
 
+static void forget_idle_parts(struct node *node)
+{
+    node->idle.set = 0;
+    for (struct member *member = node->awake; member != NULL; member = member->rest.next)
+        member->idle.set = 0;
+}
+
 void node_wake_parts(struct node *node)
 {
     if (node->idle_from_turn < node->counters.turns + WOKEN_TURNS)
         node->idle_from_turn = node->counters.turns + WOKEN_TURNS;
-    if (node->idle.set == 0)
-        return;
-    node->idle.set = 0;
-    for (struct member *member = node->awake; member != NULL; member = member->rest.next)
-        member->idle.set = 0;
+    if (node->idle.set != 0)
+        forget_idle_parts(node);
 }
 
 static void keep(struct node *node, struct idle_parts *idle, struct poll poll)
@@ -108,10 +118,9 @@ static void keep(struct node *node, struct idle_parts *idle, struct poll poll)
 
 void node_find_idle_parts(struct node *node)
 {
-    if (node->idle.set != 0) {
-        if (node->idle_until_ns <= node->now_ns)
-            node_wake_parts(node);
-    } else if (node->idle_from_turn <= node->counters.turns) {
+    if (node->idle.set != 0 && node->idle_until_ns <= node->now_ns)
+        forget_idle_parts(node);
+    if (node->idle.set == 0 && node->idle_from_turn <= node->counters.turns) {
         node->idle_until_ns = node->now_ns + IDLE_MS_MAX * NS_PER_MS;
         keep(node, &node->idle, poll_node(node, ALL_PARTS));
     }

@@ -9,6 +9,7 @@
 
 #include "base/time.h"
 #include "node/kernel/node_parts.h"
+#include "node/node_idle.h"
 #include "node/node_scrub.h"
 #include "testing/node_testing.h"
 
@@ -42,7 +43,7 @@ static int tear_down(void **state)
 
 static void assert_broken(struct node *node, const char *property)
 {
-    const char *broken = node_check(node);
+    const char *broken = node_idle_check(node);
     assert_non_null(broken);
     assert_memory_equal(broken, property, strlen(property));
 }
@@ -64,11 +65,12 @@ static void reads_and_updates_wake_nobody(void **state)
         machine_request(machine, cookie % 2 == 0, cookie % 2 == 0 ? TALLY_GET : TALLY_ADD, 1, cookie);
         machine_settle(machine);
         assert_non_null(machine_answer(machine, cookie));
+        assert_null(node_idle_check(machine->node));
         assert_null(node_check(machine->node));
     }
     assert_int_equal(node->idle_from_turn, from_turn);
-    /* Only the clock is looked at in each turn, and each member's memory. */
-    assert_int_equal(__builtin_popcount(node->idle.set), PART_COUNT - 1);
+    /* Only the clock and the unused balancer are looked at in each turn, and each member's memory. */
+    assert_int_equal(__builtin_popcount(node->idle.set), PART_COUNT - 2);
     assert_int_equal(__builtin_popcount(node->members[0]->idle.set), PART_COUNT - 1);
 }
 
@@ -76,7 +78,7 @@ static void a_part_that_is_woken_gets_its_turn(void **state)
 {
     struct machine *machine = *state;
     node_scrub_ask_files(machine->node, 0);
-    assert_null(node_check(machine->node));
+    assert_null(node_idle_check(machine->node));
     assert_true(node_next_timer_ns(machine->node) <= machine->node->now_ns);
     machine_turn(machine);
     assert_true(node_scrub_status(machine->node).files_left > 0);
@@ -98,7 +100,7 @@ static void work_without_a_wake_up_is_only_late(void **state)
     machine->bench->now_ns += 100 * NS_PER_MS;
     machine_turn(machine);
     assert_true(node_scrub_status(machine->node).files_left > 0);
-    assert_null(node_check(machine->node));
+    assert_null(node_idle_check(machine->node));
 }
 
 static void an_outdated_deadline_is_noticed(void **state)

@@ -78,8 +78,6 @@ void node_wake_parts(struct node *node);
 /* At the beginning of a turn; and before a member's phases, if the node has idle parts and the member has none yet. */
 void node_find_idle_parts(struct node *node);
 void member_find_idle_parts(struct member *member);
-/* Asks the parts that are left out again. NULL if they say what the kernel has kept, or else what is wrong. */
-const char *node_idle_check(const struct node *node);
 
 /* node_rest.c */
 enum { NODE_REST = 10 }; /* of HEADER_NODE */

@@ -12,8 +12,10 @@ enum { FORGOTTEN_AFTER_MS = 20000, NOTICED_MS = 1, DELAY_MS_MAX = 250, DISK_MS_M
 
 static int64_t left_ns(const struct node *node, const struct node_delay *delay)
 {
-    int64_t left_ms = FORGOTTEN_AFTER_MS - (node->now_ns - delay->at_ns) / NS_PER_MS;
-    return left_ms > 0 ? delay->late_ns / FORGOTTEN_AFTER_MS * left_ms : 0;
+    uint64_t age_ms = (uint64_t)(node->now_ns - delay->at_ns) / NS_PER_MS;
+    if (age_ms >= FORGOTTEN_AFTER_MS)
+        return 0;
+    return (int64_t)((uint64_t)delay->late_ns / FORGOTTEN_AFTER_MS * (FORGOTTEN_AFTER_MS - age_ms));
 }
 
 static struct node_delay *least(struct node *node)
@@ -30,6 +32,7 @@ static int64_t usual_late_ns(const struct node *node)
     int64_t late_ns = INT64_MAX;
     if (node->delays[NODE_DELAYS - 1].late_ns == 0) /* it is the last to be taken */
         return 0;
+#pragma GCC unroll 4
     for (uint32_t i = 0; i < NODE_DELAYS; i++) {
         int64_t left = left_ns(node, &node->delays[i]);
         if (left < late_ns)

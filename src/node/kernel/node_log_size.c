@@ -265,12 +265,13 @@ static uint64_t allow_second_segment(const struct node *node, uint64_t room, uin
     return available >= least + segment && available < room + segment ? available - segment : room;
 }
 
-void node_leave_room(struct node *node)
+/* Not inlined, so that other turns need not save its registers. */
+__attribute__((noinline)) static void leave_room_for_checkpoints(struct node *node, bool is_long)
 {
     uint64_t segment = node->options->wal_segment_bytes, size = node->options->log_bytes;
     uint64_t log = wal_counters(node->wal)->segment_bytes, data = 0, all_data = 0, fetched = 0, room = 0;
-    bool is_long = size > 0 && log > size, awaited = false, proven = false;
-    for (uint32_t i = 0; i < node->member_count && (is_long || node->leaves_room); i++) {
+    bool awaited = false, proven = false;
+    for (uint32_t i = 0; i < node->member_count; i++) {
         const struct member *member = node->members[i];
         uint64_t used = member->service->bytes_used(member->service_self);
         data = used > data ? used : data;
@@ -292,6 +293,15 @@ void node_leave_room(struct node *node)
     /* That keeps new requests out. Votes may take of it, since nothing is executed or cut without them. */
     uint64_t least = proven && room > 0 ? (fetched > data ? fetched : data) + CHECKPOINT_OVERHEAD : room;
     wal_leave_room(node->wal, allow_second_segment(node, room, least), awaited ? 0 : least);
+}
+
+void node_leave_room(struct node *node)
+{
+    bool is_long = node->options->log_bytes > 0 && wal_counters(node->wal)->segment_bytes > node->options->log_bytes;
+    if (is_long || node->leaves_room)
+        leave_room_for_checkpoints(node, is_long);
+    else
+        wal_leave_room(node->wal, 0, 0);
 }
 
 void member_make_room(struct member *member)

@@ -77,7 +77,7 @@ const struct roster *node_known_roster(const struct node *node, uint32_t group)
 
 const char *node_check(struct node *node)
 {
-    const char *broken = node_idle_check(node);
+    const char *broken = NULL;
     FOR_PARTS_WITH(check, if (broken == NULL) broken = part->check(node));
     for (struct member *member = node->awake; member != NULL; member = member->rest.next)
         if (member->started && member->adopting.phase == ADOPT_NONE)

@@ -28,20 +28,8 @@ _Static_assert(PART_COUNT < 32, "a set of parts is one word");
 
 /* The same without the idle parts (node_idle.c). The statement may wake them, and those behind it then take part. */
 #define FOR_WORKING_PARTS_WITH(idle, function, statement)                                                              \
-    do {                                                                                                               \
-        if ((idle).set == 0) {                                                                                         \
-            FOR_PARTS_WITH(function, statement);                                                                       \
-            break;                                                                                                     \
-        }                                                                                                              \
-        for (uint32_t parts_left = ALL_PARTS; (parts_left & ~(idle).set) != 0;) {                                      \
-            int part_place = __builtin_ctz(parts_left & ~(idle).set);                                                  \
-            const struct node_part *part = node_parts[part_place];                                                     \
-            parts_left &= ~UINT32_C(1) << part_place;                                                                  \
-            if (part->function != NULL) {                                                                              \
-                statement;                                                                                             \
-            }                                                                                                          \
-        }                                                                                                              \
-    } while (0)
+    FOR_PARTS_WITH(                                                                                                    \
+        function, if (((idle).set >> part_place & 1) == 0) { statement; })
 
 /* Calls that function of each part. */
 #define PARTS_CALL(function, ...) FOR_PARTS_WITH(function, part->function(__VA_ARGS__))

@@ -37,16 +37,21 @@ void node_reject(struct node *node, enum reject reason)
     if (node->observer.rejected != NULL) node->observer.rejected(node->observer.context, (int)reason);
 }
 
+/* Not inlined, so that node_peer_of may be. */
+__attribute__((noinline)) static struct peer *search_peer(const struct node *node, uint32_t id)
+{
+    for (uint32_t i = 0; i < node->peer_count; i++)
+        if (node->peers[i].id == id)
+            return &node->peers[i];
+    return NULL;
+}
+
 struct peer *node_peer_of(const struct node *node, uint32_t id)
 {
     if (id == 0 || id == node->options->id || node->peer_count == 0)
         return NULL;
     struct peer *likely = &node->peers[node->peer_places[(uint8_t)id]];
-    if (likely->id == id)
-        return likely;
-    for (uint32_t i = 0; i < node->peer_count; i++)
-        if (node->peers[i].id == id) return &node->peers[i];
-    return NULL;
+    return likely->id == id ? likely : search_peer(node, id);
 }
 
 bool node_is_alone(const struct node *node)
@@ -480,6 +485,17 @@ struct span node_output(struct node *node, uint32_t id)
         add_fragments(node, peer);
     if (peer->out.size == 0) return (struct span){0};
     return (struct span){peer->out.data + peer->out_sent, peer->out.size - peer->out_sent};
+}
+
+uint32_t node_next_with_output(const struct node *node, uint32_t *place)
+{
+    for (const struct peer *peer = node->peers + *place, *end = node->peers + node->peer_count; peer < end; peer++) {
+        if ((peer->out.size > 0 || peer->large_first != NULL) && peer->id != 0) {
+            *place = (uint32_t)(peer - node->peers) + 1;
+            return peer->id;
+        }
+    }
+    return 0;
 }
 
 void node_output_sent(struct node *node, uint32_t id, size_t size)

@@ -559,7 +559,7 @@ struct node {
     uint64_t activity; /* a sum that changes with anything that a resting member may have to hear of, */
     int64_t active_ns; /* and when it last did, or a member beside the first was awake (node_rest.c) */
     struct idle_parts idle;
-    int64_t idle_until_ns;             /* then the parts are woken, for the node and for all members */
+    int64_t idle_until_ns;             /* then the parts are asked again, for the node and for all members */
     uint64_t idle_from_turn;           /* they are not asked before this one */
     struct member *given;              /* the block of the options' members */
     struct directory directory;        /* as noted */

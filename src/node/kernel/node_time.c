@@ -20,10 +20,15 @@ uint32_t member_quorum(const struct member *member)
     return spec->protocol->traits.quorum(spec->member_count, spec->k);
 }
 
+static bool believes_own_clock(const struct member *member)
+{
+    return !protocol_is_consensus(member->spec->protocol) || rule_is_off(member->spec, ABLATION_OWN_CLOCK);
+}
+
 /* How many of its members' clocks it takes; 0: the own one is enough. */
 uint32_t member_clocks_needed(const struct member *member)
 {
-    return rule_is_off(member->spec, ABLATION_OWN_CLOCK) ? 0 : member_quorum(member);
+    return believes_own_clock(member) ? 0 : member_quorum(member);
 }
 
 /* The clocks say that it is at least, or at most, so late. */
@@ -39,7 +44,8 @@ static int64_t bounded(const struct agreed *agreed, int64_t now_ns, int64_t pass
     return time_ns;
 }
 
-static void look_at_clocks(struct member *member)
+/* Not inlined, so that a step need not save its registers. */
+__attribute__((noinline)) static void look_at_clocks(struct member *member)
 {
     member->agreed.clocks_seen = member->node->clocks_changed;
     PARTS_CALL(bound_time, member);
@@ -51,8 +57,8 @@ int64_t member_time_ns(struct member *member)
     struct agreed *agreed = &member->agreed;
     if (agreed->clocks_seen != node->clocks_changed)
         look_at_clocks(member);
-    agreed->time_ns = member_clocks_needed(member) == 0 ? node->wall_ns
-                                                        : bounded(agreed, node->now_ns, node->now_ns - agreed->at_ns);
+    agreed->time_ns = believes_own_clock(member) ? node->wall_ns
+                                                 : bounded(agreed, node->now_ns, node->now_ns - agreed->at_ns);
     agreed->at_ns = node->now_ns;
     return agreed->time_ns;
 }

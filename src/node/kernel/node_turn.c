@@ -305,7 +305,8 @@ void node_step_message(struct node *node, struct peer *from, const uint8_t *byte
         from->last_heard_ns = node->now_ns;
     }
     if (receiver != NULL && (peer_is_node(from) || (receiver->messages_of_gateways & MESSAGE_BIT(header.type)) != 0)) {
-        node_wake_parts(node);
+        if ((receiver->messages_routine & MESSAGE_BIT(header.type)) == 0)
+            node_wake_parts(node);
         receiver->receive(node, from, &header, body);
         if (!node->arriving)
             step_lives(node);

@@ -143,13 +143,14 @@ static struct clock_figure against_median(struct figures *figures)
     return (struct clock_figure){-(low + (high - low) / 2), (high - low) / 2 + 2, true};
 }
 
-struct clock_report node_clock_report(const struct node *node)
+struct clock_report node_clock_report_in_full(const struct node *node, uint32_t *ids, struct clock_reading *readings)
 {
-    struct clock_reading readings[NTP_CLOCKS_MAX];
     struct ntp_interval intervals[NTP_CLOCKS_MAX], common;
     struct clock_report report = {.compared = 1};
+    ids[0] = node->options->id;
     readings[0] = (struct clock_reading){.offset_ns.known = true, .drift_ppb.known = true};
     for (uint32_t i = 0; i < node->peer_count && report.compared < NTP_CLOCKS_MAX; i++) {
+        ids[report.compared] = node->peers[i].id;
         readings[report.compared] = reading_of(node, &node->peers[i]);
         report.compared += readings[report.compared].offset_ns.known;
     }
@@ -176,4 +177,11 @@ struct clock_report node_clock_report(const struct node *node)
     report.drift_ppb = against_median(&drifts);
     report.drift_ppb.known = report.drift_ppb.error < any_drift_ppb.error / 8;
     return report;
+}
+
+struct clock_report node_clock_report(const struct node *node)
+{
+    uint32_t ids[NTP_CLOCKS_MAX];
+    struct clock_reading readings[NTP_CLOCKS_MAX];
+    return node_clock_report_in_full(node, ids, readings);
 }

@@ -15,6 +15,7 @@
  * taken to agree with this one. */
 #include "base/error.h"
 #include "base/hash.h"
+#include "base/panic.h"
 #include "base/time.h"
 #include "node/time/time_internal.h"
 #include "node/time/time_rules.h"
@@ -114,8 +115,11 @@ static void node_clock_told(struct node *node, struct peer *from, const struct n
     node_clock_sample(node, from, node->now_ns - took_ns, answer->wall_ns);
     if (node_clock_is_told(node, from))
         durations_note(&from->contact.round_trips, took_ns, node->now_ns);
+    int64_t round_trip_ns = from->round_trip_ns, farthest_ns = node->farthest_ns;
     if (node_distance_note(node, from, took_ns))
         peer_clock_of(node, from)->clock_ask_ns = clocks_of(node)->clock_ask_ns = node->now_ns;
+    if (from->round_trip_ns != round_trip_ns || node->farthest_ns != farthest_ns)
+        node_wake_parts(node); /* their deadlines allow for the distance */
     int64_t late_ns = took_ns - from->round_trip_ns;
     node_late(node, false, late_ns);
     if (late_ns > ROUND_TRIP_MS_MAX * NS_PER_MS)
@@ -143,15 +147,18 @@ static void look_at_clocks(struct member *member)
     uint32_t quorum = member_clocks_needed(member);
     agreed->reached_ns = INT64_MIN;
     agreed->behind_ns = INT64_MAX;
+    int64_t clocks_ns[NTP_CLOCKS_MAX];
+    uint32_t count = 0;
+    invariant(quorum == 0 || member->spec->member_count <= NTP_CLOCKS_MAX, "a group has at most 64 members");
     /* A gateway, or a member that decides alone, has no quorum whose clocks could bound its time. */
-    for (uint32_t i = 0; quorum > 0 && i < member->spec->member_count; i++) {
-        int64_t clock_ns, other_ns;
+    for (uint32_t i = 0; quorum > 0 && i < member->spec->member_count; i++)
+        count += clock_of(member, i, &clocks_ns[count]);
+    for (uint32_t i = 0; i < count; i++) {
+        int64_t clock_ns = clocks_ns[i];
         uint32_t later = 0, earlier = 0;
-        bool tells = clock_of(member, i, &clock_ns);
-        for (uint32_t j = 0; tells && j < member->spec->member_count; j++) {
-            bool known = clock_of(member, j, &other_ns);
-            later += known && other_ns >= clock_ns;
-            earlier += known && other_ns <= clock_ns;
+        for (uint32_t j = 0; j < count; j++) {
+            later += clocks_ns[j] >= clock_ns;
+            earlier += clocks_ns[j] <= clock_ns;
         }
         if (later >= quorum && clock_ns > agreed->reached_ns)
             agreed->reached_ns = clock_ns;
@@ -229,6 +236,7 @@ const struct node_part time_part = {
     .messages = MESSAGE_BIT(NODE_CLOCK_ASK) | MESSAGE_BIT(NODE_CLOCK),
     .messages_of_gateways = MESSAGE_BIT(NODE_CLOCK_ASK),
     .messages_unproven = MESSAGE_BIT(NODE_CLOCK_ASK) | MESSAGE_BIT(NODE_CLOCK),
+    .messages_routine = MESSAGE_BIT(NODE_CLOCK_ASK) | MESSAGE_BIT(NODE_CLOCK),
     .receive = receive,
     .bound_time = look_at_clocks,
 };

@@ -9,7 +9,9 @@
 #include <cmocka.h>
 
 #include "base/time.h"
+#include "node/kernel/node_internal.h"
 #include "node/node_clocks.h"
+#include "node/node_idle.h"
 #include "testing/node_testing.h"
 
 enum { HOUR_S = 3600 };
@@ -232,6 +234,22 @@ static void an_answer_to_an_earlier_start_is_ignored(void **state)
     assert_covers(node_clock_reading(asker->node, 2).offset_ns, 0, NS_PER_MS);
 }
 
+static void comparing_clocks_wakes_no_part(void **state)
+{
+    struct bench *bench = *state;
+    const struct machine *asker = bench_machine(bench, 1);
+    start(bench, 3);
+    for (int tick = 0; tick < 200; tick++)
+        bench_advance(bench, 10 * NS_PER_MS);
+    uint64_t from_turn = asker->node->idle_from_turn;
+    bench_machine(bench, 2)->wall_ahead_ns += 40 * NS_PER_MS;
+    for (int tick = 0; tick < 200; tick++)
+        bench_advance(bench, 10 * NS_PER_MS);
+    assert_covers(node_clock_reading(asker->node, 2).offset_ns, 40 * NS_PER_MS, NS_PER_MS);
+    assert_int_equal(asker->node->idle_from_turn, from_turn);
+    assert_null(node_idle_check(asker->node));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -248,6 +266,7 @@ int main(void)
         TEST(a_drift_is_measured_and_a_step_is_none),
         TEST(a_drift_that_is_not_known_widens_the_error),
         TEST(an_answer_to_an_earlier_start_is_ignored),
+        TEST(comparing_clocks_wakes_no_part),
     };
     return cmocka_run_group_tests_name("node clock", tests, NULL, NULL);
 }

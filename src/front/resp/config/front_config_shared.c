@@ -77,9 +77,11 @@ static bool number_read(uint32_t setting, struct span text, int64_t *out, char *
         snprintf(why, WHY_SIZE_MAX, "argument couldn't be parsed into an integer");
         return false;
     }
+    if (*out >= spec->min && *out <= spec->max)
+        return true;
     snprintf(why, WHY_SIZE_MAX, "argument must be between %lld and %lld inclusive", (long long)spec->min,
              (long long)spec->max);
-    return *out >= spec->min && *out <= spec->max;
+    return false;
 }
 
 bool front_settings_choose(struct shared_settings *settings, uint32_t place, struct span value, char *why)

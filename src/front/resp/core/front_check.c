@@ -114,6 +114,7 @@ static bool list_is_whole(const struct front *front, enum connection_list list, 
 static const char *check_connections(const struct front *front)
 {
     uint32_t members[LIST_COUNT] = {0};
+    unsigned in_use = 0; /* by what the connections or the lists say */
     for (uint32_t place = 0; place < front->place_count; place++) {
         const struct connection *connection = front->places[place].connection;
         if (connection == NULL)
@@ -121,21 +122,37 @@ static const char *check_connections(const struct front *front)
         const char *broken = connection->broken ? NULL : check_replies(connection);
         if (broken != NULL || (broken = check_waiting(connection)) != NULL)
             return broken;
+        in_use |= connection->lists;
         for (unsigned lists = connection->lists; lists != 0; lists &= lists - 1)
             members[__builtin_ctz(lists)]++;
     }
+#pragma GCC unroll 16
     for (int list = 0; list < LIST_COUNT; list++)
-        if (!list_is_whole(front, (enum connection_list)list, members[list]))
+        if (front->queues[list].first != NULL || front->queues[list].last != NULL)
+            in_use |= 1U << list;
+    for (; in_use != 0; in_use &= in_use - 1)
+        if (!list_is_whole(front, (enum connection_list)__builtin_ctz(in_use), members[__builtin_ctz(in_use)]))
             return "WAITERS-1 a list of connections differs from those that say they are in it";
+    return NULL;
+}
+
+const char *front_check_core(const struct front *front)
+{
+    const char *broken = check_connections(front);
+    if (broken == NULL)
+        broken = park_check(front);
+    return broken != NULL ? broken : reserve_check(front);
+}
+
+const char *front_check_sleepers(const struct front *front)
+{
+    if (front_parts_overslept(front) != NULL)
+        return "WAITERS-6 a part of the front sleeps although it has work or a new deadline";
     return NULL;
 }
 
 const char *front_check(const struct front *front)
 {
-    const char *broken = check_connections(front);
-    if (broken == NULL)
-        broken = park_check(front);
-    if (broken == NULL && front_parts_overslept(front) != NULL)
-        broken = "WAITERS-6 a part of the front sleeps although it has work or a new deadline";
-    return broken != NULL ? broken : reserve_check(front);
+    const char *broken = front_check_core(front);
+    return broken != NULL ? broken : front_check_sleepers(front);
 }

@@ -5,7 +5,11 @@
 
 struct front;
 
-/* All of them. It takes time in proportion to the connections and their unanswered requests. */
+/* Those of the core. It takes time in proportion to the connections and their unanswered requests. */
+const char *front_check_core(const struct front *front);
+/* Asks each sleeping part whether it has work. */
+const char *front_check_sleepers(const struct front *front);
+/* Both. */
 const char *front_check(const struct front *front);
 
 /* The shares of front_reserve.c and park.c. */

@@ -72,6 +72,7 @@ static void test_faults_among_those_who_wait(void **state)
     PLANT(front->queues[LIST_STALLED].last, reader, "WAITERS-1");
     PLANT(front->parked.of[PARK_TIME].due_ns, PARK_FOR_EVER, "WAITERS-2 a parked request is due");
     PLANT(front->parked.of[PARK_TIME].count, 2, "WAITERS-2 a queue");
+    PLANT(front->parked.in_use, 0, "WAITERS-2 the queues");
     PLANT(idler->gone, true, "WAITERS-3");
     PLANT(writer->pending, 0, "WAITERS-4");
     for (int stall = STALL_NONE + 1; stall <= STALL_SUBSCRIBERS; stall++)

@@ -22,7 +22,12 @@ static int64_t next_ns(const void *front)
 
 static const char *broken_invariant(const void *front)
 {
-    return front_check(front);
+    return front_check_core(front);
+}
+
+static const char *overslept(const void *front)
+{
+    return front_check_sleepers(front);
 }
 
 static void *accept_connection(void *front, const char *peer, const char *local, void *data)
@@ -87,6 +92,7 @@ const struct front_kind resp_front_kind = {
     .turn = turn,
     .next_ns = next_ns,
     .broken_invariant = broken_invariant,
+    .overslept = overslept,
     .accept = accept_connection,
     .host_data = host_data,
     .receive = receive,

@@ -70,37 +70,41 @@ void front_parts_wake_due(struct front *front)
     front_wake_all(front);
 }
 
-static int64_t next_ns_of(const struct front *front, const struct front_part *part)
+static inline __attribute__((always_inline)) int64_t next_ns_of(const struct front *front,
+                                                                const struct front_part *part)
 {
     return part->next_ns != NULL ? part->next_ns(front) : INT64_MAX;
 }
 
-/* From when on the part has work. */
-static int64_t work_ns_of(const struct front *front, const struct front_part *part)
+/* From when on an idle part has work. */
+static inline __attribute__((always_inline)) int64_t work_ns_of(const struct front *front,
+                                                                const struct front_part *part, int64_t next_ns)
 {
-    if (!part->is_idle(front))
-        return front->now_ns;
-    return front_earlier_ns(next_ns_of(front, part), part->look_ns != NULL ? part->look_ns(front) : INT64_MAX);
+    return part->look_ns != NULL ? front_earlier_ns(next_ns, part->look_ns(front)) : next_ns;
+}
+
+static inline __attribute__((always_inline)) void let_sleep_if_idle(struct front *front, int number)
+{
+    struct front_parts *parts = &front->parts;
+    const struct front_part *part = front_parts[number];
+    if ((parts->awake >> number & 1) == 0 || !part->is_idle(front))
+        return;
+    int64_t next_ns = next_ns_of(front, part), work_ns = work_ns_of(front, part, next_ns);
+    if (work_ns <= front->now_ns)
+        return;
+    parts->awake &= ~(1U << number);
+    parts->wake_ns = front_earlier_ns(parts->wake_ns, work_ns);
+    parts->kept_next_ns[number] = next_ns;
 }
 
 static void let_idle_parts_sleep(struct front *front)
 {
     struct front_parts *parts = &front->parts;
-    uint32_t may_sleep = parts->awake & parts->with_sleep;
-    if (may_sleep == 0)
-        return;
-    for (uint32_t left = may_sleep; left != 0; left &= left - 1) {
-        int number = __builtin_ctz(left);
-        int64_t work_ns = work_ns_of(front, front_parts[number]);
-        if (work_ns <= front->now_ns)
-            continue;
-        parts->awake &= ~(1U << number);
-        parts->wake_ns = front_earlier_ns(parts->wake_ns, work_ns);
-        parts->kept_next_ns[number] = next_ns_of(front, front_parts[number]);
-    }
-    parts->sleepers_next_ns = INT64_MAX;
-    for (uint32_t left = parts->with_deadline & ~parts->awake; left != 0; left &= left - 1)
-        parts->sleepers_next_ns = front_earlier_ns(parts->sleepers_next_ns, parts->kept_next_ns[__builtin_ctz(left)]);
+    FOR_FRONT_PARTS_WITH(is_idle, let_sleep_if_idle(front, part_place));
+    int64_t next_ns = INT64_MAX;
+    FOR_FRONT_PARTS_WITH(next_ns, if ((parts->awake >> part_place & 1) == 0)
+                                      next_ns = front_earlier_ns(next_ns, parts->kept_next_ns[part_place]));
+    parts->sleepers_next_ns = next_ns;
 }
 
 void front_parts_turn(struct front *front, enum front_phase phase)
@@ -111,7 +115,7 @@ void front_parts_turn(struct front *front, enum front_phase phase)
         later &= ~1U << number;
         front_parts[number]->turn[phase](front);
     }
-    if (phase == PHASE_ENDS)
+    if (phase == PHASE_ENDS && (front->parts.awake & front->parts.with_sleep) != 0)
         let_idle_parts_sleep(front);
 }
 
@@ -131,8 +135,11 @@ const char *front_parts_overslept(const struct front *front)
         return NULL; /* the next turn wakes them all */
     for (int number = 0; number < FRONT_PART_COUNT; number++) {
         const struct front_part *part = front_parts[number];
-        if ((parts->awake >> number & 1) == 0 &&
-            (work_ns_of(front, part) < parts->wake_ns || next_ns_of(front, part) != parts->kept_next_ns[number]))
+        if ((parts->awake >> number & 1) != 0)
+            continue;
+        int64_t next_ns = next_ns_of(front, part);
+        int64_t work_ns = part->is_idle(front) ? work_ns_of(front, part, next_ns) : front->now_ns;
+        if (work_ns < parts->wake_ns || next_ns != parts->kept_next_ns[number])
             return part->name;
     }
     return NULL;

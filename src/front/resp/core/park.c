@@ -43,8 +43,10 @@ void unpark(struct connection *connection, enum park_reason reason)
         queues->next = parked->link.next;
     link_remove(&parked->link);
     parked->parking = NULL;
-    if (--queues->of[reason].count == 0)
+    if (--queues->of[reason].count == 0) {
         queues->of[reason].due_ns = PARK_FOR_EVER;
+        queues->in_use &= ~(1U << reason);
+    }
 }
 
 void park(struct connection *connection, const struct parking *parking, int64_t due_ns)
@@ -57,6 +59,7 @@ void park(struct connection *connection, const struct parking *parking, int64_t 
         parked->parking = parking;
         list_append(&queue->list, &parked->link);
         queue->count++;
+        connection->front->parked.in_use |= 1U << parking->reason;
     }
     parked->due_ns = due_ns;
     if (due_ns < queue->due_ns)
@@ -107,9 +110,9 @@ static void resume_due(struct front *front, struct park_queue *queue)
 
 void park_turn(struct front *front)
 {
-    for (struct park_queue *queue = front->parked.of; queue < front->parked.of + PARK_REASONS; queue++)
-        if (queue->due_ns <= front->now_ns)
-            resume_due(front, queue);
+    for (int reason = 0; front->parked.in_use >> reason != 0; reason++)
+        if (front->parked.of[reason].due_ns <= front->now_ns)
+            resume_due(front, &front->parked.of[reason]);
 }
 
 /* Of a queue in which some are due already. */
@@ -129,27 +132,40 @@ static int64_t next_ns_beside_held_up(const struct front *front, const struct pa
 int64_t park_next_ns(const struct front *front)
 {
     int64_t next_ns = PARK_FOR_EVER;
-    for (const struct park_queue *queue = front->parked.of; queue < front->parked.of + PARK_REASONS; queue++) {
+    for (uint32_t left = front->parked.in_use; left != 0; left &= left - 1) {
+        const struct park_queue *queue = &front->parked.of[__builtin_ctz(left)];
         int64_t due_ns = queue->due_ns > front->now_ns ? queue->due_ns : next_ns_beside_held_up(front, queue);
         next_ns = due_ns < next_ns ? due_ns : next_ns;
     }
     return next_ns;
 }
 
+static const char *check_queue(const struct park_queue *queue, int reason)
+{
+    uint32_t count = 0;
+    for (struct link *at = queue->list.next; at != &queue->list && count <= queue->count; at = at->next, count++) {
+        const struct parked *parked = parked_at(at);
+        if (parked->parking == NULL || (int)parked->parking->reason != reason)
+            return "WAITERS-2 a request is in the queue of a reason for which it is not parked";
+        if (parked->due_ns < queue->due_ns)
+            return "WAITERS-2 a parked request is due earlier than its queue knows";
+    }
+    return count != queue->count ? "WAITERS-2 a queue of parked requests has lost or gained one" : NULL;
+}
+
 const char *park_check(const struct front *front)
 {
-    for (int reason = 0; reason < PARK_REASONS; reason++) {
-        const struct park_queue *queue = &front->parked.of[reason];
-        uint32_t count = 0;
-        for (struct link *at = queue->list.next; at != &queue->list && count <= queue->count; at = at->next, count++) {
-            const struct parked *parked = parked_at(at);
-            if (parked->parking == NULL || (int)parked->parking->reason != reason)
-                return "WAITERS-2 a request is in the queue of a reason for which it is not parked";
-            if (parked->due_ns < queue->due_ns)
-                return "WAITERS-2 a parked request is due earlier than its queue knows";
-        }
-        if (count != queue->count)
-            return "WAITERS-2 a queue of parked requests has lost or gained one";
+    uint32_t in_use = 0;
+#pragma GCC unroll 16
+    for (int reason = 0; reason < PARK_REASONS; reason++)
+        if (front->parked.of[reason].count != 0 || !list_is_empty(&front->parked.of[reason].list))
+            in_use |= 1U << reason;
+    for (uint32_t left = in_use; left != 0; left &= left - 1) {
+        const char *broken = check_queue(&front->parked.of[__builtin_ctz(left)], __builtin_ctz(left));
+        if (broken != NULL)
+            return broken;
     }
+    if (in_use != front->parked.in_use)
+        return "WAITERS-2 the queues that turns visit are not those with parked requests";
     return NULL;
 }

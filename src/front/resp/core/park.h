@@ -62,6 +62,7 @@ struct park_queue {
 
 struct park_queues {
     struct park_queue of[PARK_REASONS];
+    uint32_t in_use;   /* the queues that are not empty, as bits by reason */
     struct link *next; /* of the queue that a turn is going through */
 };
 

@@ -145,13 +145,20 @@ void front_memory_look(struct front *front)
     info_of(front)->memory_peak = used > info_of(front)->memory_peak ? used : info_of(front)->memory_peak;
 }
 
+static void begin_counting(struct front *front)
+{
+    (void)figures_sum(front, &info_of(front)->figures_before);
+    front->counters = (struct front_counters){.clients = front->counters.clients};
+    info_of(front)->marks[info_of(front)->mark_place] = mark_now(front);
+}
+
 void front_stats_init(struct front *front)
 {
     for (const struct command_spec *spec = NULL; (spec = command_following(spec)) != NULL;)
         if (strncmp(spec->complexity, "O(1)", 4) != 0 || audit_covers(spec->op) || command_wraps(spec->op))
             front->takes_long[spec->op / 64] |= UINT64_C(1) << spec->op % 64;
     info_of(front)->memory_at_start = heap_used(front->heap);
-    front_stats_reset(front);
+    begin_counting(front);
 }
 
 void front_stats_reset(struct front *front)
@@ -161,7 +168,5 @@ void front_stats_reset(struct front *front)
     memset(front->error_words, 0, sizeof front->error_words);
     memset(info_of(front)->marks, 0, sizeof info_of(front)->marks);
     front->errors = 0;
-    (void)figures_sum(front, &info_of(front)->figures_before);
-    front->counters = (struct front_counters){.clients = front->counters.clients};
-    info_of(front)->marks[info_of(front)->mark_place] = mark_now(front);
+    begin_counting(front);
 }

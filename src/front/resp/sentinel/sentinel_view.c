@@ -17,6 +17,8 @@
 #include "node/node_topics.h"
 
 static const int64_t LOOK_NS = 50 * NS_PER_MS;
+/* Each look wakes all parts, and the part `clients` does that so often anyway. */
+static const int64_t UNUSED_LOOK_NS = 100 * NS_PER_MS;
 /* Nodes ask for each other's clocks this often, and gateways ask for the users, so a longer silence is a fault. */
 static const int64_t CLOCKS_NS = NS_PER_S;
 /* Other sentinels may name a partitioned node for about this long, and send more clients to it. */
@@ -253,10 +255,9 @@ struct sentinel *sentinel_look(struct front *front)
 
 void sentinel_turn(struct front *front)
 {
-    sentinel_of(front)->sentinel_ns = front->now_ns + LOOK_NS;
-    struct sentinel *sentinel = sentinel_of(front)->sentinel != NULL || node_has_referred(front->node)
-                                    ? sentinel_look(front)
-                                    : NULL;
+    bool is_used = sentinel_of(front)->sentinel != NULL || node_has_referred(front->node);
+    sentinel_of(front)->sentinel_ns = front->now_ns + (is_used ? LOOK_NS : UNUSED_LOOK_NS);
+    struct sentinel *sentinel = is_used ? sentinel_look(front) : NULL;
     if (sentinel == NULL || !sentinel->partitioned || front->now_ns < sentinel->close_ns)
         return;
     /* A node that has just started may have clients from its former process, which wait for it to connect. */
