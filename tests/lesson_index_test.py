@@ -196,6 +196,14 @@ class Commands(InFolder):
         self.assertNotIn("raft", self.run_script('print(lockstep_quietly "plan":line "possible:")', status=0))
         self.assertIn("no trace", self.run_script('lockstep "plan"', "--html", self.folder / "it.html", status=2))
 
+    def test_numbers_of_a_row(self):
+        ring = 'local ring = lockstep "measure ring"\n'
+        self.run_script(ring + 'expect(table.concat(ring:numbers "18 20", ",") == "20,28,28,4", "a row")', status=0)
+        self.run_script(ring + 'expect(#ring:numbers "28 1 1 1 4 14" == 0, "not the next line")', status=0)
+        words = 'ring.text = "a 1.5 (2) b -3"\n'
+        self.run_script(ring + words + 'expect(table.concat(ring:numbers "a", ",") == "1.5,-3", "words")', status=0)
+        self.assertIn('has no "19 20"', self.run_script(ring + 'ring:numbers "19 20"', status=2))
+
     def test_no_files(self):
         file = self.folder / "file"
         for command, says in [(f"measure ring --plot {file}", "names a file"), (f"check {file}", "names a file"),

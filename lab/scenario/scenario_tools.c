@@ -8,20 +8,22 @@
 
 static const char result_name[] = "result";
 
-/* Where `wanted` begins in `text`, if any number of spaces counts as one; else NULL. */
+/* Where `wanted` ends if `text` begins with it, and any number of spaces counts as one; else NULL. */
+static const char *skip_loosely(const char *text, const char *wanted)
+{
+    while (*wanted != '\0' && *text == *wanted) {
+        bool space = *text == ' ';
+        text += space ? strspn(text, " ") : 1;
+        wanted += space ? strspn(wanted, " ") : 1;
+    }
+    return *wanted == '\0' ? text : NULL;
+}
+
 static const char *find_loosely(const char *text, const char *wanted)
 {
-    for (; *text != '\0'; text++) {
-        const char *at = text, *next = wanted;
-        while (*next != '\0' && *at == *next) {
-            bool space = *at == ' ';
-            at += space ? strspn(at, " ") : 1;
-            next += space ? strspn(next, " ") : 1;
-        }
-        if (*next == '\0')
-            return text;
-    }
-    return NULL;
+    while (*text != '\0' && skip_loosely(text, wanted) == NULL)
+        text++;
+    return *text != '\0' ? text : NULL;
 }
 
 /* Returns the result itself, so that expectations can be chained. */
@@ -66,6 +68,25 @@ static int result_line(lua_State *state)
     if (line != NULL)
         lua_pushlstring(state, line, size);
     return line != NULL;
+}
+
+/* A row that is missing is an error, so that no script compares figures that nobody has measured. */
+static int result_numbers(lua_State *state)
+{
+    size_t size;
+    const char *line = find_line(state, &size), *wanted = lua_tostring(state, 2);
+    if (line == NULL)
+        return luaL_error(state, "the output has no \"%s\"", wanted);
+    lua_newtable(state);
+    lua_Integer count = 0;
+    for (const char *at = skip_loosely(line, wanted); at < line + size; at += strspn(at, " ")) {
+        size_t length = strcspn(at, " \n");
+        if (lua_stringtonumber(state, lua_pushlstring(state, at, length)) != 0)
+            lua_rawseti(state, -3, ++count);
+        lua_pop(state, 1);
+        at += length;
+    }
+    return 1;
 }
 
 static int result_exits(lua_State *state)
@@ -125,7 +146,8 @@ static int word_lockstep_quietly(lua_State *state)
 void stage_define_tools(struct stage *stage)
 {
     static const luaL_Reg methods[] = {
-        {"says", result_says}, {"exits", result_exits}, {"line", result_line}, {NULL, NULL}};
+        {"says", result_says}, {"exits", result_exits}, {"line", result_line}, {"numbers", result_numbers},
+        {NULL, NULL}};
     lua_State *state = stage->lua.state;
     luaL_newmetatable(state, result_name);
     luaL_newlib(state, methods);
