@@ -17,5 +17,5 @@ for _ = 1, 2 do
     restart("P2")
     wait "P1 has suspects=none"
     expect("P1 has timeout2=150 life2>" .. life)
-    print "P1 still waits 150 ms"
+    print("P1 still waits " .. state(1).timeout2 .. " ms")
 end

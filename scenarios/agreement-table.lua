@@ -6,35 +6,45 @@ scenario "the sixteen cases in which agreement is possible or is not"
 chapter "agreement"
 covers "AG-10"
 
-local rows = {
-    { "synchronous", "bounded", "yes(1) yes(1) yes(1) yes(1)" },
-    { "synchronous", "unbounded", "no no yes(2) yes(3)" },
-    { "asynchronous", "bounded", "no no no yes(3)" },
-    { "asynchronous", "unbounded", "no no no yes(3)" },
+-- What each of the three protocols needs. A cell names the first whose needs are met.
+local PROTOCOLS = {
+    { "rounds that end by time: flooding-chain-of-crashes", needs = { "synchronous", "bounded" } },
+    { "the first message wins: agreement-ordered-multicast", needs = { "ordered", "multicast" } },
+    { "a crash is seen in the order of messages: agreement-ordered-unicast", needs = { "synchronous", "ordered" } },
 }
+local solved, as_proved = 0, 0
+
+local function cell(processes, delay, order, send)
+    local given, found = { [processes] = true, [delay] = true, [order] = true, [send] = true }, nil
+    for number, protocol in ipairs(PROTOCOLS) do
+        found = found or given[protocol.needs[1]] and given[protocol.needs[2]] and number
+    end
+    local question = "plan --processes %s --delay %s --messages %s --send %s"
+    local theorem = lockstep_quietly(question:format(processes, delay, order, send))
+    solved = solved + (found and 1 or 0)
+    as_proved = as_proved + (theorem:line(found and "possible: yes" or "possible: no") and 1 or 0)
+    return found and "yes(" .. found .. ")" or "no"
+end
 
 local LINE = "%-14s%-11s%-12s%-12s%-12s%s"
 print(LINE:format("", "", "unordered", "unordered", "ordered", "ordered"))
 print(LINE:format("processes", "delay", "unicast", "multicast", "unicast", "multicast"))
 print ""
-for _, row in ipairs(rows) do
-    local cells = {}
-    for _, order in ipairs { "unordered", "ordered" } do
-        for _, send in ipairs { "unicast", "multicast" } do
-            local question = "plan --processes %s --delay %s --messages %s --send %s"
-            local plan = lockstep_quietly(question:format(row[1], row[2], order, send))
-            local yes = row == rows[1] and "yes(1)" or send == "unicast" and "yes(2)" or "yes(3)"
-            cells[#cells + 1] = plan:line "possible: yes" and yes or plan:line "possible: no" and "no" or "?"
+for _, processes in ipairs { "synchronous", "asynchronous" } do
+    for _, delay in ipairs { "bounded", "unbounded" } do
+        local cells = {}
+        for _, order in ipairs { "unordered", "ordered" } do
+            for _, send in ipairs { "unicast", "multicast" } do
+                cells[#cells + 1] = cell(processes, delay, order, send)
+            end
         end
+        print(LINE:format(processes, delay, table.unpack(cells)))
     end
-    print(LINE:format(row[1], row[2], table.unpack(cells)))
-    row.found = table.concat(cells, " ")
 end
 print ""
-print "(1) rounds that end by time: flooding-chain-of-crashes"
-print "(2) a crash is seen in the order of messages: agreement-ordered-unicast"
-print "(3) the first message wins: agreement-ordered-multicast"
-print "no: a schedule that never decides is in flp-duelling-proposers"
-for _, row in ipairs(rows) do
-    expect(row.found == row[3], row[1] .. ", " .. row[2] .. ": " .. row[3])
+for number, protocol in ipairs(PROTOCOLS) do
+    print(("(%d) %s"):format(number, protocol[1]))
 end
+print "no: none of them fits, and the theorem says that no other does; see flp-duelling-proposers"
+expect(solved == 8, "the three protocols solve eight cases")
+expect(as_proved == 16, "those are exactly the cases that the theorem allows")

@@ -17,5 +17,5 @@ local function node(mttf, mttr)
 end
 
 local flickers, rests = node("1h", "1ms"), node("50w", "2w")
-flickers:says "one member 99.99997":says "an outage within 1 day probability 1"
+flickers:says "one member 99.99997":says "an outage within 1 day probability 1\n"
 rests:says "one member 96.15 %":says "an outage within 1 day probability 0.0028"

@@ -4,8 +4,10 @@ scenario "what each further pair of members adds to availability"
 chapter "dependability"
 covers "GRP-1"
 
-local plan = lockstep_quietly "plan --mttf 4y --mttr 2h --disk-mttf 50y --disk-mttr 1d --sizes"
-print "A node fails every 4 years for 2 hours. A disk lasts 50 years, and is replaced in a day."
+local MTTF, MTTR, DISK_MTTF, DISK_MTTR = "4y", "2h", "50y", "1d"
+local question = "plan --mttf %s --mttr %s --disk-mttf %s --disk-mttr %s --sizes"
+local plan = lockstep_quietly(question:format(MTTF, MTTR, DISK_MTTF, DISK_MTTR))
+print(("A node fails each %s for %s. A disk lasts %s, and is replaced in %s."):format(MTTF, MTTR, DISK_MTTF, DISK_MTTR))
 print ""
 for _, row in ipairs { "K MEMBERS", "0 1 1 ", "1 3 2 ", "2 5 3 ", "3 7 4 " } do
     print(plan:line(row))

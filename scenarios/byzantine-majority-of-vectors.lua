@@ -23,13 +23,16 @@ local function story(breaks)
     for i = 1, 4 do
         ask(i, "PROPOSE " .. i)
     end
-    wait "1 notes decided"
-    wait "20ms"
+    wait(#breaks > 0 and "BV-2 breaks" or { "1 notes decided", "2 notes decided", "4 notes decided" })
+    local equal = true
     for _, i in ipairs { 1, 2, 4 } do
-        print("member " .. i .. " ends with (" .. state(i).vector .. ")")
+        if state(i).vector ~= "none" then -- a violation ends the run, perhaps before all have decided
+            print("member " .. i .. " ends with (" .. state(i).vector .. ")")
+            equal = equal and state(i).vector == state(1).vector
+        end
     end
-    return state(1).vector == state(2).vector and state(2).vector == state(4).vector
+    return equal
 end
 
 expect(story {}, "with the direct value they are equal")
-story { "lecture-majority" } -- ends at once, as the property breaks
+expect(not story { "lecture-majority" }, "without it they differ")

@@ -13,7 +13,7 @@ for general = 1, 3 do
     ask(general, "PROPOSE " .. general)
 end
 wait { "1 notes decided", "2 notes decided", "3 notes decided" }
+expect("4 sends RELAY", 0)
 for general = 1, 3 do
-    expect(string.sub(state(general).vector, 1, 6) == "1,2,3,", "general " .. general .. " knows the loyal values")
-    expect(state(general).vector == state(1).vector, "and has the same vector as the others")
+    expect(state(general).vector == "1,2,3,UNKNOWN", "general " .. general .. " knows the loyal values alone")
 end

@@ -24,4 +24,4 @@ for i = 1, 2 do
     expect(string.sub(state(i).heard, 1, 4) == "1,2,", "member " .. i .. " knows what the loyal ones say of themselves")
 end
 violates "BV-1"
-wait "100ms"
+wait "BV-1 breaks"

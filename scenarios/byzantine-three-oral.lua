@@ -32,4 +32,4 @@ end
 story(3)
 violates "IC2"
 wait { "1 receives RELAY from 3 with round=2", "2 receives RELAY from 3 with round=2" }
-wait "100ms"
+wait "IC2 breaks"

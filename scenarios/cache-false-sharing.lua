@@ -30,5 +30,6 @@ local function story(title, a, b)
 end
 
 expect(story("a block for each counter", "a", "b") == 0, "no block is fetched")
+expect("any sends WRITE", 2) -- the first of each, which makes it the owner
 expect(story("both counters in the block ab", "ab", "ab") >= 6, "the block is fetched for each of six increments")
 ask(1, "GET ab"):answers "44"

@@ -27,6 +27,7 @@ for _, case in ipairs { { "at-most-once", 0 }, { "exactly-once", 1 } } do
     crash(2, "20ms")
     wait "2s"
     expect("2 has total=" .. case[2])
+    expect "1 is down"
 end
 
 begin "deferred: a quick call overtakes"

@@ -56,6 +56,7 @@ begin "5: the client crashes"
 ask(1, "CALL 2 work at-most-once")
 wait "2 has locks=1"
 crash(1)
+never "2 receives POLL" -- nobody waits for the result any more
 wait "1s"
 expect "2 has locks=1" -- an orphan
 wait "2 has locks=0 total=1"

@@ -40,10 +40,12 @@ wait "3s"
 expect "2 has locks=1"
 heal()
 wait "2 has locks=0"
+expect("1 starts", 2)
 
 -- A grand-orphan.
 call("relay", "a grandorphan lives on")
 crash(1, "20ms")
 wait "2 has locks=0"
 expect "3 has locks=1"
+expect "2 receives KILL from 1"
 wait "3 has total=1"

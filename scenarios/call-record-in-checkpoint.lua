@@ -12,14 +12,18 @@ lose "2 sends RESULT to 1"
 local first = ask(1, "CALL 2 add exactly-once")
 wait "2 has total=1"
 picture { to = "here" }
+local checkpointed = false
 for total = 2, 12 do
     ask(3, "CALL 2 add exactly-once"):answers(tostring(total))
+    checkpointed = checkpointed or state(2).checkpointing == "yes"
 end
 picture { from = "here" }
 wait "2 has checkpointing=no"
+expect(checkpointed, "a checkpoint was taken meanwhile")
 wait "100ms"
 print "eleven more calls have run, and a checkpoint has replaced the log"
 crash(2, "20ms")
 heal()
 first:answers "1"
+expect("2 starts", 2)
 expect "2 has total=12"

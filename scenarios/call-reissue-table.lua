@@ -42,13 +42,14 @@ local function name(order, done)
     return before .. "C" .. (after == "" and "" or "(" .. after .. ")")
 end
 
-local head, rows, perfect = string.format("%-16s", "reissue"), {}, 0
+local head, rows, cells, perfect = string.format("%-16s", "reissue"), {}, {}, 0
 for row, strategy in ipairs(strategies) do
     rows[row] = string.format("%-16s", strategy[1])
     for _, order in ipairs { { "M", "P" }, { "P", "M" } } do
         local right = 0
         for done = 2, 0, -1 do
             local outcome = cell(order, done, strategy[2], name(order, done) .. ", reissue " .. strategy[1])
+            cells[#cells + 1] = outcome
             right = right + (outcome == "OK" and 1 or 0)
             rows[row] = rows[row] .. string.format("%-7s", outcome)
             head = head .. (row == 1 and string.format("%-7s", name(order, done)) or "")
@@ -63,3 +64,5 @@ for _, row in ipairs(rows) do
     print("| " .. row)
 end
 expect(perfect == 0, "no pair of strategies prints once after every crash")
+expect(table.concat(cells, " ") == "DUP OK OK DUP DUP OK OK ZERO ZERO OK OK ZERO " ..
+    "DUP OK ZERO DUP OK ZERO OK ZERO OK OK DUP OK", "the table is the textbook's")

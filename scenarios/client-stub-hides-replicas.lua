@@ -14,9 +14,10 @@ ask("G5", "SET n 10"):answers "OK"
 wait "10ms"
 
 local function call(result, replicas)
-    local before = tonumber(state(1).executed)
+    local before, delivered = tonumber(state(1).executed), count "any delivers"
     ask("G5", "INCR n"):answers(result)
     wait "10ms"
+    expect(count "any delivers" - delivered == #replicas, #replicas .. " replicas execute the call")
     for _, replica in ipairs(replicas) do
         expect(replica .. " has executed=" .. before + 1)
     end

@@ -9,3 +9,4 @@ local costs = lockstep "measure commit --quick":exits(0)
 costs:says "two-phase-commit commit 5 20 16 4 2 12 3 equal"
 costs:says "presumed-commit commit 5 15 12 3 1 7 3 equal"
 costs:says "three-phase-commit commit 5 27 24 3 3 15 5 equal"
+costs:says "paxos-commit commit 5 23 22 2 2 8 4 equal"

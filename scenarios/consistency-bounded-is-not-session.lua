@@ -26,6 +26,8 @@ print "at the level session"
 ask("S3", "CLIENT TOKEN " .. token, session):answers "OK"
 local read = ask("S3", "GET x", session)
 wait "3ms"
+read:is_open()
+expect "S3 has last=2"
 lag:stop()
 read:answers "new"
 picture { to = "here" }

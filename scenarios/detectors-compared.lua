@@ -7,16 +7,8 @@ covers "FD-1 FD-2 FD-4 FD-5 FD-6"
 
 local found = lockstep "measure detectors --brief":exits(0)
 
--- The numbers in a row of the table. Those of theory are in brackets, and are left out.
 local function row(name)
-    local line, numbers, word = found:line(name .. "  "):sub(#name + 1) .. " ", {}, ""
-    for at = 1, #line do
-        word = word .. line:sub(at, at)
-        if line:sub(at, at) == " " then
-            numbers[#numbers + 1], word = tonumber(word), ""
-        end
-    end
-    return numbers
+    return found:numbers(name .. " ")
 end
 
 local SECONDS, MISTAKES = 3, 4

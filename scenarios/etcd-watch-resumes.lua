@@ -14,6 +14,7 @@ ask("S1", "etcd/tcp TXN MOD,a,=,2 THEN DELETE,a,- PUT,b,2"):answers "[3, THEN, 1
 
 crash "S1"
 wait "3s"
+expect "any leads with term>1"
 ask("S2", "etcd/tcp PUT c 3"):answers "[4]"
 ask("S2", "etcd/tcp WATCH a z 3"):answers "[4, 3, a,3<a=1,2,2,1,0, b=2,3,3,1,0, c=3,4,4,1,0]"
 ask("S3", "etcd/tcp RANGE a z 2"):answers "[4, 1, a=1,2,2,1,0]"

@@ -14,6 +14,7 @@ ask(2, "CLIENT CONSISTENCY EVENTUAL", 5):answers "OK"
 picture { from = "here" }
 crash(1)
 ask(2, "GET n", 5):answers "10"
+expect "S1 is down"
 
 local function one_lies(nodes, title)
     group { protocol = "raft", nodes = nodes, gateways = 1, vote = nodes, title = title }
@@ -26,5 +27,6 @@ end
 
 local wrong = one_lies(2, "two copies, one answers wrongly")
 violates "TMR-1"
-expect(wrong:answer() ~= 11, "the wrong answer is believed")
+local believed = wrong:answer()
+expect(type(believed) == "number" and believed ~= 11, "the wrong answer is believed")
 one_lies(3, "three copies, one answers wrongly"):answers "11"

@@ -12,7 +12,8 @@ wait "S1 has commit=1"
 picture { from = "here" }
 ask(1, "SET n 10"):answers "OK"
 answers(1, "10ms", 1000, 1)
-expect(ask(1, "INCR n"):answer() ~= 11, "the answer is wrong")
+local believed = ask(1, "INCR n"):answer()
+expect(type(believed) == "number" and believed ~= 11, "the answer is wrong")
 wait "20ms"
 ask(1, "GET n"):answers "11"
 

@@ -14,6 +14,7 @@ local function retry(title, command)
     cut_link(1, 2)
     local first = ask("S2", command)
     wait "S3 has commit=3"
+    expect "S2 has commit=2"
     print "the command is committed, but S2 does not learn that"
     picture { to = "here" }
     first:is_lost()

@@ -25,4 +25,5 @@ wait "S4 leads"
 crash("S3")
 print "of the three first machines only S2 is left"
 ask("S2", "INCR n"):answers "3"
+expect(state(1) == nil and state(3) == nil, "S2 and S4 have answered without S1 and S3")
 ask("S4", "GET n"):answers "3"

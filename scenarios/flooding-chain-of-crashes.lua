@@ -29,3 +29,4 @@ asked[3]:answers "1"
 asked[4]:answers "1"
 expect "P3 has set=1,2,3,4 decision=1"
 expect "P4 has set=1,2,3,4 decision=1"
+expect(count "P1 notes decided" + count "P2 notes decided" == 0, "the two that crashed have decided nothing")

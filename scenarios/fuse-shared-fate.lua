@@ -20,6 +20,7 @@ lose "any sends HARD"
 crash("P2")
 wait "1600ms"
 expect("any notes is notified with value=1", 6)
+expect(count "any receives SOFT" + count "any receives HARD" == 0, "no notification has arrived")
 expect "P5 has group5=star"
 expect "P3 has group5=star"
 print "group 1 had all seven; group 5, of P5 and P3, had P2 only as a delegate, and goes on"

@@ -16,7 +16,10 @@ local function story(title, tiers)
     ask(4, "MOVE e 2"):answers "OK"
     wait "2 receives REGISTERED"
     wait "2ms"
+    local began_ns = wait("3 is up").at_ns
     ask(3, "LOCATE e"):answers "2"
+    local ms = (wait("3 is up").at_ns - began_ns) // 1000000
+    expect(tiers == 1 and ms > 30 or tiers == 2 and ms < 10, "the lookup takes " .. ms .. " ms")
     picture { to = "here" }
     expect("4 sends ADDRESS", 2 - tiers)
     cut { 4 }

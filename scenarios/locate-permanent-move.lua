@@ -29,3 +29,4 @@ ask(1, "UNLINK /e"):answers "OK"
 ask(1, "MOUNT /e 3"):answers "OK"
 crash(4)
 expect(lookup_ms() == 4, "by way of the new home it takes 4 ms")
+expect "4 is down"

@@ -8,3 +8,5 @@ local costs = lockstep "measure locating":exits(0)
 costs:says "broadcast-location lookup 15 n"
 costs:says "forwarding-pointers first lookup 5 k + 2"
 costs:says "hierarchical-location lookup, h = 3 7 2h + 1"
+costs:says "home-location tiers=1 lookup 4 4"
+costs:says "hierarchical-location lookup, h = 1 3 2h + 1"

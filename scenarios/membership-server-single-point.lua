@@ -16,6 +16,7 @@ wait "1s"
 crash("P4")
 ask("P2", "PUBLISH news two"):fails "CLUSTERDOWN"
 expect "P3 has members=2,3,4 delivered=1"
+expect "P4 is down"
 
 restart("P1")
 restart("P4")

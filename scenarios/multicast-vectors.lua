@@ -18,7 +18,8 @@ delay(P2 .. " sends DATA", "50ms")
 for i, sender in ipairs { P1, P1, P2, P2, P1 } do
     if i == 5 then
         picture { from = "here" }
-        print "P0 and P1 are at [0,2,0]; P2 is at [0,2,2], and its two messages are slow"
+        local clocks = "P0 is at [%s], P1 at [%s] and P2 at [%s]; the two messages of P2 are slow"
+        print(clocks:format(state(1).VC, state(2).VC, state(3).VC))
     end
     ask(sender, "PUBLISH news x"):answers "OK"
     wait "2ms"

@@ -23,7 +23,8 @@ for i = 1, 40 do
 end
 away:stop()
 picture { from = "here" }
-print "P3 has missed 40 more messages, of which the sender keeps 32"
+local kept = state(1).known1 - state(1).first1 + 1
+print(("P3 has missed %d more messages, of which the sender keeps %d"):format(away:count(), kept))
 wait "3 notes lost with value=8"
 wait "3 has delivered=33 done1=41"
 expect("2 sends NAK", 0)

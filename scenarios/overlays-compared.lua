@@ -7,16 +7,8 @@ covers "NM-4 NM-5 NM-6"
 
 local found = lockstep "measure overlays --brief":exits(0)
 
--- The numbers in a row of the table.
 local function row(name)
-    local line, numbers, word = found:line(name .. "  "):sub(#name + 1) .. " ", {}, ""
-    for at = 1, #line do
-        word = word .. line:sub(at, at)
-        if line:sub(at, at) == " " then
-            numbers[#numbers + 1], word = tonumber(word), ""
-        end
-    end
-    return numbers
+    return found:numbers(name .. " ")
 end
 
 local HOPS, MESSAGES, TIME, UPKEEP = 2, 5, 6, 7

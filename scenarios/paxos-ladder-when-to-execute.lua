@@ -16,6 +16,7 @@ ask(1, "SET x new"):answers "OK"
 wait "1ms"
 crash(1)
 ask(2, "GET x"):answers "old"
+expect "1 is down"
 
 group { protocol = "primary-backup", nodes = 3, title = "after all: a slow server stops the others" }
 wait "100ms"
@@ -33,6 +34,7 @@ wait "S3 has commit=1"
 picture { from = "here" }
 pause(3)
 ask(1, "SET x new"):answers "OK"
+expect "S3 has top=1"
 crash(1)
 resume(3)
 wait "any leads with term>1"

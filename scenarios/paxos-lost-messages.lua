@@ -23,6 +23,7 @@ local second = ask("S1", "INCR n")
 wait { "S2 sends ACCEPTED with match=2", "S3 sends ACCEPTED with match=2" }
 wait { "S2 has slots=[1:1.1,2:1.1] stored=3", "S3 has slots=[1:1.1,2:1.1] stored=3" }
 second:is_open()
+expect(accepted[1]:count() > 0 and accepted[2]:count() > 0, "both acceptances were lost")
 accepted[1]:stop()
 accepted[2]:stop()
 second:answers "2"

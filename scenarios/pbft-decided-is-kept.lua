@@ -20,6 +20,7 @@ local lacks = { lose "any sends BODY to S3", lose "S1 sends STATUS" }
 lose("S4 sends REQUEST to S3", 1)
 ask("S4", "SET x second"):answers "OK"
 wait "S2 has executed=2"
+expect "S3 has executed=1"
 
 -- S1 is cut off, and S2 becomes the primary.
 picture { from = "here" }

@@ -33,6 +33,6 @@ answers("R4", "3s", 1000, 1)
 slow_link("R1", "G5", "3s", "20ms")
 slow_link("R2", "G5", "3s", "20ms")
 local believed = ask("G5", "INCR n"):answer()
-expect(believed ~= 11, "two equal lies are believed, though the state of all is right")
+expect(type(believed) == "number" and believed ~= 11, "two equal lies are believed, though the state of all is right")
 wait "G5 has wrong=1,1,0,0"
 violates "PBFT-5"

@@ -16,6 +16,7 @@ for _, other in ipairs { "R1", "R2", "R3" } do
     cut_link(other, "R4", "100ms")
 end
 ask("G5", "SET x 1"):answers "OK"
+expect "S4 has executed=1"
 picture { from = "here" }
 print "S4 has missed SET x 1"
 answers("R3", "2s", 1000, 20) -- of this lie, 0 for 1

@@ -12,7 +12,8 @@ local trust = never "any notes suspects"
 for round = 1, 20 do
     if round == 20 then
         picture { from = "here" }
-        print "every third heartbeat of P2 to P1 has been lost, 19 times so far"
+        local lost = count "P2 sends HEARTBEAT to P1" - count "P1 receives HEARTBEAT from P2"
+        print("every third heartbeat of P2 to P1 is lost, " .. lost .. " of them so far")
     end
     wait("P1 receives HEARTBEAT from P2", 2)
     lose("P2 sends HEARTBEAT to P1", 1)

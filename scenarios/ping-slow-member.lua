@@ -10,10 +10,14 @@ group { protocol = "ping", nodes = 2, elections = { "100ms", "100ms" } }
 
 wait "75ms"
 local late = delay("P2 sends PONG", "40ms")
+local sent_ns, took_ns = 0, 0
+when("P2 sends PONG", function(seen) sent_ns = seen.at_ns end)
+when("P1 receives PONG", function(seen) took_ns = seen.at_ns - sent_ns end)
 print "answers take 40 ms"
 wait "125ms"
 picture { to = "here" }
 wait "375ms"
+expect(took_ns >= 40000000, "the last answer took " .. took_ns // 1000000 .. " ms")
 expect("any notes suspects", 0)
 late:stop()
 

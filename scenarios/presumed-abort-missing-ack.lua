@@ -16,5 +16,6 @@ wait "10ms"
 crash("P1", "10ms")
 
 wait "P3 receives DECISION from P1"
+expect("P1 starts", 2)
 wait "P1 notes coordinator: END"
 ask("P3", "TOTAL"):answers "100"

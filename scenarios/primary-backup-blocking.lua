@@ -16,6 +16,7 @@ ask(2, "SET x a"):answers "OK"
 expect("any sends ACK", 2)
 crash(1)
 ask(3, "GET x"):answers "a"
+expect "1 is down"
 
 begin("blocking=no", "non-blocking")
 ask(2, "SET x a"):answers "OK"

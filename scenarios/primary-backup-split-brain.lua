@@ -36,4 +36,4 @@ ask(3, "GET x"):answers "a"
 
 replace_the_primary("without epochs", { "epochs-ignored" })
 violates "PB-2"
-wait "10ms"
+wait "PB-2 breaks"

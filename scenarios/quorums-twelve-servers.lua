@@ -19,7 +19,14 @@ ask(1, "SET x a"):answers "OK"
 heal()
 cut { 10, 11, 12 }
 ask(12, "GET x"):answers "a"
-print "P1 to P10 have the write, and P10 to P12 are read: P10 is in both quorums"
+local written, read, both = 0, 0, {}
+for node = 1, 12 do
+    local has, is_read = state(node).copies ~= "[]", node == 12 or count("12 receives HAVE from " .. node) > 0
+    written, read = written + (has and 1 or 0), read + (is_read and 1 or 0)
+    both[#both + 1] = has and is_read and "P" .. node or nil
+end
+print(("%d servers have the write, and %d are read: %s is in both quorums"):format(written, read, both[1]))
+expect(written == 10 and read == 3 and #both == 1, "the quorums are as small as they may be, and meet in one server")
 
 begin(1, 12)
 ask(1, "SET x a"):answers "OK"

@@ -20,7 +20,9 @@ local function power_cut(left_out, stop_third)
     if left_out then
         lose "S1 sends APPEND to S3"
     end
+    local entries = count "S3 stores ENTRY"
     ask("S1", "SET x new"):answers "OK"
+    expect((count "S3 stores ENTRY" == entries) == left_out, left_out and "S3 lacks the command" or "S3 has it too")
     crash("S1")
     stop_third("S3", "10ms", 1)
     damage_end("S2", "10ms", 1)
@@ -34,6 +36,7 @@ end
 power_cut(true, intact)
 local early = never "any leads"
 wait "2s"
+expect("S3 starts", 2)
 -- S1 answers and votes, and at first nobody hears it ask for votes.
 lose "S1 sends VOTE"
 early:stop()
@@ -45,6 +48,7 @@ picture { to = "here" }
 wait "100ms"
 crash("S1")
 ask("S3", "INCR n"):answers "1"
+expect "S1 is down"
 expect("S2 notes a member is missing: the last write counts as torn", 0)
 
 -- A majority doubts: all three elect.

@@ -6,10 +6,10 @@ covers "AG-6"
 
 group { protocol = "raft", nodes = 3 }
 
-duplicate "any sends VOTE"
-duplicate "any sends VOTE_ACK"
-duplicate "any sends APPEND"
-duplicate "any sends APPEND_ACK"
+local MESSAGES = { "VOTE", "VOTE_ACK", "APPEND", "APPEND_ACK" }
+for _, name in ipairs(MESSAGES) do
+    duplicate("any sends " .. name)
+end
 local forwards = duplicate "any sends FORWARD"
 
 wait "S1 leads"
@@ -21,3 +21,7 @@ expect(forwards:count() == 2, "two commands were forwarded twice")
 expect("any leads", 1)
 wait { "S2 has commit=5 log=[1.1,2.1,3.1,4.1,5.1]", "S3 has commit=5 log=[1.1,2.1,3.1,4.1,5.1]" }
 ask("S1", "GET n"):answers "2"
+for _, name in ipairs(MESSAGES) do
+    local sent, received = count("any sends " .. name), count("any receives " .. name)
+    expect(received > sent, ("%s was sent %d times and received %d times"):format(name, sent, received))
+end

@@ -12,9 +12,7 @@ picture { runs = { 3 }, show = "log,commit", hide = "messages,PRE-VOTE,HEARTBEAT
 local silenced = {}
 local function only(candidate) -- from here on nobody else's requests for votes arrive
     for node = 1, 5 do
-        if silenced[node] then
-            silenced[node]:stop()
-        end
+        if silenced[node] then silenced[node]:stop() end
         silenced[node] = node ~= candidate and lose("S" .. node .. " sends VOTE")
     end
 end
@@ -59,14 +57,14 @@ local function entry_2_is_replaced()
     crash("S1")
     only(5)
     restart("S5")
-    wait "S5 leads with term=4"
-    heal()
-    restart("S1")
-    wait { "S1 has log=[1.1,2.2,3.4] commit=3", "S2 has log=[1.1,2.2,3.4] commit=3" }
 end
 entry_2_on_a_majority "entry 2 is not committed, and is replaced"
 expect "S1 has commit=0"
 entry_2_is_replaced()
+wait "S5 leads with term=4"
+heal()
+restart("S1")
+wait { "S1 has log=[1.1,2.2,3.4] commit=3", "S2 has log=[1.1,2.2,3.4] commit=3" }
 ask("S1", "GET x"):answers "nil"
 
 -- (e) When S1 has an entry of its own term on a majority, entry 2 is committed with it, and S5 cannot be elected.
@@ -90,3 +88,4 @@ entry_2_on_a_majority("if counting commits entry 2, a committed entry is replace
 expect "S1 has commit=2"
 violates "RAFT-4"
 entry_2_is_replaced()
+wait "RAFT-4 breaks"

@@ -26,3 +26,4 @@ meanwhile:answers "3"
 
 crash("S3")
 ask("S2", "INCR n"):answers "4"
+expect(state(1) == nil and state(3) == nil, "S2 and S4 have committed that without S1 and S3")

@@ -30,5 +30,6 @@ for _, server in ipairs { { "stateless", 4 }, { "soft", 2 }, { "stateful", 0 } }
 
     crash(1) -- only a stateful server keeps what belongs to a client that is gone
     wait "1s"
+    expect "1 is down"
     expect("2 has open=" .. (server[1] == "stateful" and 1 or 0))
 end

@@ -8,3 +8,5 @@ local costs = lockstep "measure shapes":exits(0)
 costs:says "search-engine shape=events SEARCH 9 3(n - 1) 3"
 costs:says "file-server state=stateless second READ 2 2 7"
 costs:says "file-server state=stateful second READ 2 2 2"
+costs:says "workers=1 3 READs at once, in sum 6 6 36"
+costs:says "workers=3 3 READs at once, in sum 6 6 21"

@@ -15,6 +15,7 @@ local snapshot = ask(1, "SNAPSHOT")
 wait "1 notes state recorded"
 wait "1 sends DATA to 2 with kind=0"
 wait "2 notes state recorded"
+expect("1 sends DATA to 2 with kind=1", 2)
 picture { to = "here" }
 local tokens = 0
 for _, part in ipairs(snapshot:answer()) do

@@ -20,4 +20,5 @@ for _, point in ipairs { "submission", "delivery", "processing" } do
     wait "10ms"
     picture { to = "here" }
     ask(2, "RECEIVED"):answers "bookend"
+    expect("2 receives DATA", 2)
 end

@@ -8,17 +8,10 @@ covers "MC-3"
 local out = lockstep "measure suppression --quick"
 out:exits(0) -- every mean agrees with its formula, as far as chance allows
 
--- The first figure behind these words.
-local function requests(row)
-    local line = out:line(row)
-    for point = 1, #line do
-        if line:sub(point, point) == "." then
-            return tonumber(line:sub(point - 2, point + 1))
-        end
-    end
-end
-
-expect(math.abs(requests "star 50 10 " - 5.8) < 2, "about 5.8 of 49 ask with C2 = 10")
-expect(math.abs(requests "star 100 100 " - 2.0) < 1, "about 2 of 99 ask with C2 = 100")
+local REQUESTS, WAIT = 1, 3
+local few, many = out:numbers "star 50 10 ", out:numbers "star 100 100 "
+expect(math.abs(few[REQUESTS] - 5.8) < 2, "about 5.8 of 49 ask with C2 = 10")
+expect(math.abs(many[REQUESTS] - 2.0) < 1, "about 2 of 99 ask with C2 = 100")
 out:says "star 50 1 49.0"
 out:says "chain 50 0 1.0"
+expect(out:numbers("star 50 100 ")[WAIT] > few[WAIT], "with a larger C2 the first request comes later")

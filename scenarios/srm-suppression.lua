@@ -24,3 +24,4 @@ ask(1, "PUBLISH news three"):answers "OK"
 wait "2 has delivered=3"
 crash(1)
 wait "5 has delivered=3"
+expect(count "any sends REPAIR to 5" > 1 and count "1 sends REPAIR to 5" == 1, "another member has repaired it")

@@ -11,3 +11,10 @@ stream:says "no bucket 80 (80)"
 stream:says "through a bucket of 8 0.0 0 0"
 stream:says "played after 80 ms 0.0 0 0"
 stream:says "at depth 8, with m = 2 0.0 0 0"
+stream:says "due in 10 ms 0.0 0 0"
+
+local LONGEST_GAP, COMMON_START, BY_TIMESTAMPS = 3, 1, 2
+local plain, interleaved = stream:numbers "in order", stream:numbers "interleaving-with.wav at depth 8"
+expect(interleaved[LONGEST_GAP] < plain[LONGEST_GAP], "interleaving makes the longest gap shorter")
+local skew_us = stream:numbers "100 25000.0"
+expect(skew_us[COMMON_START] > 30 and skew_us[BY_TIMESTAMPS] < 30, "timestamps keep the skew below 30 µs")

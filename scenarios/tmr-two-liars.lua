@@ -27,6 +27,6 @@ picture { from = "here" }
 answers("S2", "2s", 1000, 1)
 answers("S3", "2s", 1000, 1)
 local believed = ask("G4", "INCR n"):answer()
-expect(believed ~= 11, "what two say alike is believed, and it is wrong")
+expect(type(believed) == "number" and believed ~= 11, "what two say alike is believed, and it is wrong")
 wait "G4 has wrong=1,0,0" -- and it is the honest member that is suspected
 violates "TMR-1"

@@ -31,6 +31,7 @@ ask(1, "TRANSFER 2 3 30"):answers "1"
 wait "3 enters COMMIT"
 crash(1, "20ms")
 wait "1 notes request # is done"
+expect("1 starts", 2)
 ask(3, "BALANCE"):answers "130"
 
 group { protocol = "tp-monitor", nodes = 5, title = "two servers share the checks" }

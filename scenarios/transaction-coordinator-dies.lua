@@ -38,3 +38,4 @@ crash("S2")
 commit:is_lost()
 ask("S3", "GET stock:lamp"):answers "2"
 ask("S3", "GET sold"):answers "1"
+expect "S2 is down"

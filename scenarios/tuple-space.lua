@@ -13,6 +13,7 @@ ask(1, "OUT job 7"):answers "OK"
 crash(1)
 ask(3, "RD job ?"):answers "job 7"
 ask(3, "IN job ?"):answers "job 7"
+expect "1 is down"
 
 group { protocol = "tuple-space", title = "two wait, and one takes" }
 wait "100ms"

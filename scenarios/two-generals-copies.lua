@@ -4,22 +4,30 @@ scenario "more messengers make disagreement unlikely, and never impossible"
 chapter "agreement"
 covers "AG-1"
 
-local COPIES = 3
+local COPIES, LOSS = 3, 0.1
+picture { runs = { COPIES, COPIES + 1 } }
 
-local function story(lost)
+local function attacks_alone(lost)
     group { protocol = "two-generals", nodes = 2, title = lost .. " of " .. COPIES .. " copies are lost" }
     wait "100ms"
-    lose("G1 sends LETTER", lost)
+    if lost > 0 then
+        lose("G1 sends LETTER", lost)
+    end
     ask("G1", "PROPOSE 1 " .. COPIES)
     wait "50ms"
     expect("G1 sends LETTER", COPIES)
-    return state(1).own == "attack", state(2).other == "attack"
+    expect "G1 has own=attack"
+    return state(2).other ~= "attack"
 end
 
-local first, second = story(COPIES - 1)
-expect(first and second, "one copy is enough: both attack")
-first, second = story(COPIES)
-expect(first and not second, "without any, the first attacks alone")
-print(("if one messenger in ten is lost, that happens once in %.0f times"):format(10 ^ COPIES))
+-- Each number of losses is run, and weighed by its binomial probability.
+local risk, ways = 0, 1
+for lost = 0, COPIES do
+    local alone = attacks_alone(lost)
+    expect(alone == (lost == COPIES), alone and "the first attacks alone" or "both attack")
+    risk = risk + (alone and ways * LOSS ^ lost * (1 - LOSS) ^ (COPIES - lost) or 0)
+    ways = ways * (COPIES - lost) / (lost + 1)
+end
+print(("if one messenger in %.0f is lost, the first attacks alone once in %.0f times"):format(1 / LOSS, 1 / risk))
 violates "TG-1" -- at dawn
-wait "600ms"
+wait "TG-1 breaks"

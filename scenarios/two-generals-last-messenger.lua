@@ -39,4 +39,4 @@ for r = 1, BOUND_MAX do
 end
 
 violates "TG-1" -- at dawn of the last of them
-wait "600ms"
+wait "TG-1 breaks"

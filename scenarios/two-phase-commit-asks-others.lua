@@ -16,5 +16,6 @@ crash("P1")
 
 wait { "P3 enters COMMIT with value=1", "P4 enters COMMIT with value=1" }
 expect "P1 is down"
+expect(count "P3 receives GLOBAL_COMMIT" + count "P4 receives GLOBAL_COMMIT" == 0, "neither has heard it from P1")
 expect "P2 sends DECISION to P3 with sequence=1"
 ask("P4", "BALANCE anna"):answers "100"

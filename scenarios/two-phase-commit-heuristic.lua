@@ -17,6 +17,7 @@ local function story(guess, result, balance)
     crash(1)
     ask(2, "BALANCE"):fails "TRYAGAIN"
     ask(2, "FORCE " .. guess):answers "OK"
+    expect "1 is down"
     restart(1)
     wait "1 has queue=0"
     ask(1, "RESULT 1"):answers(result)

@@ -14,6 +14,7 @@ enum { MEMBERS = 4, REST_MS = 90, WORK_MS = 5, LETTERS = 3, SEGMENTS = 2, CLIENT
 #define CONNECTED "2 LISTEN;1 CONNECT 2;"
 #define SEARCH "1 SEARCH set;"
 #define READING "1 OPEN;1 READ;"
+#define READS "1 READ,3 READ,4 READ;"
 #define MOVED "2 MOVE e 3;"
 
 static const struct row {
@@ -37,6 +38,8 @@ static const struct row {
     {"search-engine", "shape=d", "SEARCH", "", SEARCH, "2l", 2 * LETTERS, 2 * LETTERS},
     {"search-engine", "shape=e", "second SEARCH", SEARCH, SEARCH, "0", 0, 0},
     {"file-server", "state=stateless", "second READ", READING, "1 READ;", "2", 2, 2 + WORK_MS},
+    {"file-server", "state=stateless workers=1", "3 READs at once, in sum", "", READS, "6", 6, 3 * 2 + 6 * WORK_MS},
+    {"file-server", "state=stateless workers=3", "3 READs at once, in sum", "", READS, "6", 6, 3 * 2 + 3 * WORK_MS},
     {"file-server", "state=soft", "first READ", "", "1 READ;", "2", 2, 2 + WORK_MS},
     {"file-server", "state=soft", "second READ", READING, "1 READ;", "2", 2, 2},
     {"file-server", "state=stateful", "OPEN", "", "1 OPEN;", "2", 2, 2},
