@@ -198,7 +198,7 @@ class Commands(InFolder):
 
     def test_numbers_of_a_row(self):
         ring = 'local ring = lockstep "measure ring"\n'
-        self.run_script(ring + 'expect(table.concat(ring:numbers "18 20", ",") == "20,28,28,4", "a row")', status=0)
+        self.run_script(ring + 'expect(table.concat(ring:numbers "18 20 20", ",") == "28,28,4", "a row")', status=0)
         self.run_script(ring + 'expect(#ring:numbers "28 1 1 1 4 14" == 0, "not the next line")', status=0)
         words = 'ring.text = "a 1.5 (2) b -3"\n'
         self.run_script(ring + words + 'expect(table.concat(ring:numbers "a", ",") == "1.5,-3", "words")', status=0)
