@@ -23,7 +23,8 @@ int world_disk_write_back(struct world_disk *disk, struct world_file *file, uint
         return OK;
     }
     uint64_t way = medium->fail_draw++ % WRITE_ERROR_WAYS;
-    medium->fail_left--;
+    /* The inventory is written so often that it would leave no failure to the checkpoints. */
+    medium->fail_left -= strcmp(file->name, "inventory") != 0;
     medium->failed++;
     world_file_resize(disk->heap, file, (size_t)offset + size);
     file->failed = (struct failed_write){.happened = true,

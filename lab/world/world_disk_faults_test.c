@@ -251,6 +251,25 @@ static void a_failed_write_is_reported_once_and_stays_in_the_cache(void **state)
     }
 }
 
+static void a_durable_write_replaces_an_unsynced_one(void **state)
+{
+    (void)state;
+    static _Alignas(BLOCK) uint8_t earlier[BLOCK] = {1, 2, 3};
+    for (uint32_t fails = 0; fails < 2; fails++) {
+        world_disk_free(&disk);
+        new_disk();
+        world_disk_fail_writes(&disk, fails, WRITE_ERROR_TO_OTHERS);
+        do_now(DISK_WRITE, 0, earlier, BLOCK);
+        do_now(DISK_WRITE_DURABLE, 0, written, BLOCK);
+        for (int life = 0; life < 2; life++) {
+            assert_int_equal(read_blocks(0, 1), OK);
+            assert_memory_equal(seen, written, BLOCK);
+            world_disk_crash(&disk);
+        }
+        assert_int_equal(disk.lost_writes + disk.torn_writes, 0);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -262,6 +281,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(rot_survives_a_crash, begin, end),
         cmocka_unit_test_setup_teardown(a_latent_sector_cannot_be_read_until_it_is_written, begin, end),
         cmocka_unit_test_setup_teardown(a_failed_write_is_reported_once_and_stays_in_the_cache, begin, end),
+        cmocka_unit_test_setup_teardown(a_durable_write_replaces_an_unsynced_one, begin, end),
         cmocka_unit_test_setup_teardown(a_new_disk_is_well, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -117,14 +117,6 @@ void world_file_resize(struct heap *heap, struct world_file *file, size_t size)
         image_grow(heap, &file->durable, size);
 }
 
-void world_file_write_durable(struct heap *heap, struct world_file *file, uint64_t offset, const uint8_t *data,
-                              size_t size)
-{
-    image_write(heap, &file->seen, offset, data, size);
-    if (file->split)
-        image_write(heap, &file->durable, offset, data, size);
-}
-
 static void split(struct heap *heap, struct world_file *file)
 {
     if (file->split)
@@ -138,6 +130,23 @@ static void unite(struct heap *heap, struct world_file *file)
     image_free(heap, &file->durable);
     file->dirty_count = 0;
     file->split = file->lied = false;
+}
+
+/* It takes the place of the unsynced writes that it covers, also of one that has failed. */
+void world_file_write_durable(struct heap *heap, struct world_file *file, uint64_t offset, const uint8_t *data,
+                              size_t size)
+{
+    image_write(heap, &file->seen, offset, data, size);
+    if (file->failed.cached != NULL)
+        world_file_drop_cache(heap, file);
+    if (!file->split)
+        return;
+    image_write(heap, &file->durable, offset, data, size);
+    bool covers_all = !file->lied;
+    for (size_t i = 0; i < file->dirty_count && covers_all; i++)
+        covers_all = file->dirty[i].offset >= offset && file->dirty[i].offset + file->dirty[i].size <= offset + size;
+    if (covers_all)
+        unite(heap, file);
 }
 
 void world_file_write(struct heap *heap, struct world_file *file, uint64_t offset, const uint8_t *data, size_t size)

@@ -1,6 +1,6 @@
 /* The inventory (inventory.h): one file, each of whose two blocks holds a copy. They are written in turns, so that the
- * one before is there whatever becomes of a write. A new file gets its name when both are durable: else a crash might
- * leave none.
+ * one before is there whatever becomes of a write. Writings without a sync all go to the same place, and leave the last
+ * durable copy alone. A new file gets its name when both are durable: else a crash might leave none.
  *
  *   copy: 0 u32 crc of bytes 4 to 4095    4 u16 version    6 u16 count of groups    8 u64 magic "LKINVENT"
  *        16 u64 number of the writing    24 u64 end of the log    32 u16 count of losses
@@ -190,7 +190,7 @@ int inventory_check(const struct inventory_file *file, uint32_t handle)
 }
 
 /* Hands the next writing to that function of the disk. */
-static int copy_write(struct inventory_file *file, const struct inventory *inventory,
+static int copy_write(struct inventory_file *file, const struct inventory *inventory, enum disk_op op,
                       int (*hand)(struct disk *disk, const struct disk_request *request))
 {
     size_t size = copy_size(inventory->group_count, inventory->loss_count);
@@ -198,15 +198,27 @@ static int copy_write(struct inventory_file *file, const struct inventory *inven
         return ERROR_NO_MEMORY;
     file->number += file->in_doubt ? COPY_COUNT : 1; /* to the same place again: the other has the last good copy */
     file->in_doubt = true;
+    file->unsynced = op == DISK_WRITE;
+    file->birth_level = inventory->birth_level;
+    file->point_round = inventory->point_round;
     copy_encode(inventory, file->number, file->block, size);
     const struct disk_request request = {
-        .op = DISK_WRITE_DURABLE,
+        .op = op,
         .handle = file->handle,
         .offset = copy_offset(is_long(inventory->group_count, inventory->loss_count), file->number % COPY_COUNT),
         .data = file->block,
         .size = size,
         .token = disk_token(DISK_TOKEN_INVENTORY, 0)};
     return hand(file->disk, &request);
+}
+
+/* The newest copy may be one that was never synced, and the next writing replaces the only other one. If the sync
+ * fails, the fetch makes reads show which of them the medium has. */
+static void settle(struct inventory_file *file)
+{
+    struct disk *disk = file->disk;
+    if (disk->now(disk, &(struct disk_request){.op = DISK_SYNC, .handle = file->handle}) != OK)
+        (void)disk->now(disk, &(struct disk_request){.op = DISK_FETCH, .handle = file->handle});
 }
 
 int inventory_open(struct inventory_file *out, struct disk *disk, struct heap *heap, const struct inventory *inventory)
@@ -223,9 +235,11 @@ int inventory_open(struct inventory_file *out, struct disk *disk, struct heap *h
     if (result != OK)
         return result;
     out->open = true;
+    if (!create)
+        settle(out);
     result = copies_read(out, NULL);
     for (unsigned copy = 0; result == OK && copy < COPY_COUNT; copy++) {
-        result = copy_write(out, inventory, disk->now);
+        result = copy_write(out, inventory, DISK_WRITE_DURABLE, disk->now);
         out->in_doubt = result != OK;
     }
     if (result == OK && create) {
@@ -235,19 +249,30 @@ int inventory_open(struct inventory_file *out, struct disk *disk, struct heap *h
     return result;
 }
 
-int inventory_write(struct inventory_file *file, const struct inventory *inventory)
+static int submit(struct inventory_file *file, const struct inventory *inventory, enum disk_op op)
 {
-    int result = copy_write(file, inventory, file->disk->submit);
+    int result = copy_write(file, inventory, op, file->disk->submit);
     file->busy = result == DISK_PENDING;
     if (result == DISK_DONE)
-        file->in_doubt = false;
+        inventory_complete(file, OK);
     return result < 0 ? result : OK;
+}
+
+int inventory_write(struct inventory_file *file, const struct inventory *inventory)
+{
+    return submit(file, inventory, DISK_WRITE_DURABLE);
+}
+
+int inventory_write_unsynced(struct inventory_file *file, const struct inventory *inventory)
+{
+    bool has_more = inventory->birth_level != file->birth_level || inventory->point_round != file->point_round;
+    return submit(file, inventory, has_more ? DISK_WRITE_DURABLE : DISK_WRITE);
 }
 
 void inventory_complete(struct inventory_file *file, int status)
 {
     file->busy = false;
-    if (status >= 0)
+    if (status >= 0 && !file->unsynced)
         file->in_doubt = false;
 }
 

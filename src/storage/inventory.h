@@ -60,8 +60,11 @@ struct inventory_file {
     size_t size; /* of the block */
     uint32_t handle;
     uint64_t number; /* of the last writing */
-    bool in_doubt;   /* that one is not known to have succeeded */
+    bool in_doubt;   /* that one is not known to be durable, */
+    bool unsynced;   /* and was not meant to be */
     bool open, busy;
+    uint32_t birth_level; /* of the last writing */
+    uint64_t point_round;
 };
 
 /* 0, also when there is none that can be read: `out` is empty then. Else ERROR_NO_MEMORY. */
@@ -71,6 +74,9 @@ int inventory_open(struct inventory_file *out, struct disk *disk, struct heap *h
 /* Begins another writing, none being under way; its token has the owner DISK_TOKEN_INVENTORY. What fails is made good
  * by the next one: what was written before still holds. Returns 0, or the error of a writing that failed at once. */
 int inventory_write(struct inventory_file *file, const struct inventory *inventory);
+/* The same without a sync, for when the log has only become longer. A crash of the machine may lose or tear this
+ * writing, and the last durable one holds then. A new level or round is written durably all the same. */
+int inventory_write_unsynced(struct inventory_file *file, const struct inventory *inventory);
 /* Reads the file under another handle, while no writing is under way. 0 if the last writing is there, and no other copy
  * is known to be bad; else ERROR_CORRUPT, or the error that kept it from being read. */
 int inventory_check(const struct inventory_file *file, uint32_t handle);

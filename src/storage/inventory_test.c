@@ -134,6 +134,72 @@ static void test_a_writing_behind_failed_ones_leaves_the_last_good_one(void **st
     }
 }
 
+static void test_unsynced_writings_leave_the_last_durable_one(void **state)
+{
+    (void)state;
+    static struct inventory_group groups[INVENTORY_GROUPS_FEW];
+    struct inventory inventory = {.groups = groups, .group_count = INVENTORY_GROUPS_FEW}, got;
+    unsigned lost = 0, kept = 0;
+    for (uint64_t durable = 10; durable < 2000; durable += 10) {
+        inventory.log_end = durable;
+        assert_int_equal(inventory_open(&file, &disk.door, heap, &inventory), OK);
+        for (uint64_t i = 0; i <= durable % 3; i++) {
+            groups[INVENTORY_GROUPS_FEW - 1].stored = ++inventory.log_end; /* so that two sectors change */
+            assert_int_equal(inventory_write_unsynced(&file, &inventory), OK);
+        }
+        inventory_close(&file);
+        disk_testing_crash(&disk);
+        assert_int_equal(inventory_read(&disk.door, heap, &got), OK);
+        assert_true(got.log_end == durable || got.log_end == inventory.log_end);
+        lost += got.log_end == durable;
+        kept += got.log_end != durable;
+        heap_free(heap, got.groups);
+        heap_free(heap, got.losses);
+    }
+    assert_true(lost > 0 && kept > 0);
+}
+
+static bool is_synced(void)
+{
+    const struct disk_testing_file *stored = disk_testing_file(&disk, "inventory");
+    return memcmp(stored->seen, stored->stable, stored->size) == 0;
+}
+
+static int (*now_of_disk)(struct disk *door, const struct disk_request *request);
+
+static int writes_only_when_synced(struct disk *door, const struct disk_request *request)
+{
+    assert_true(request->op != DISK_WRITE_DURABLE || is_synced());
+    return now_of_disk(door, request);
+}
+
+/* The first writing of a start replaces the last durable copy. */
+static void test_a_start_syncs_before_it_writes(void **state)
+{
+    (void)state;
+    struct inventory inventory = {.log_end = 7};
+    assert_int_equal(inventory_open(&file, &disk.door, heap, &inventory), OK);
+    assert_int_equal(inventory_write_unsynced(&file, &inventory), OK);
+    inventory_close(&file);
+    assert_false(is_synced());
+    now_of_disk = disk.door.now;
+    disk.door.now = writes_only_when_synced;
+    assert_int_equal(inventory_open(&file, &disk.door, heap, &inventory), OK);
+}
+
+static void test_a_new_round_or_level_is_synced(void **state)
+{
+    (void)state;
+    struct inventory inventory = {.log_end = 7};
+    assert_int_equal(inventory_open(&file, &disk.door, heap, &inventory), OK);
+    for (int step = 0; step < 4; step++) {
+        inventory.point_round += step == 1;
+        inventory.birth_level += step == 3;
+        assert_int_equal(inventory_write_unsynced(&file, &inventory), OK);
+        assert_int_equal(is_synced(), step % 2 == 1);
+    }
+}
+
 static void test_a_damaged_one_says_nothing(void **state)
 {
     (void)state;
@@ -156,6 +222,9 @@ int main(void)
         TEST(test_it_is_read_as_written),
         TEST(test_each_writing_leaves_the_one_before_it),
         TEST(test_a_writing_behind_failed_ones_leaves_the_last_good_one),
+        TEST(test_unsynced_writings_leave_the_last_durable_one),
+        TEST(test_a_start_syncs_before_it_writes),
+        TEST(test_a_new_round_or_level_is_synced),
         TEST(test_a_damaged_one_says_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

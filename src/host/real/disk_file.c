@@ -303,15 +303,15 @@ void disk_job_give_up(struct disk_job *job)
  * Linux reports a failed write once for each open file, to the first call that waits for it. That is this call, so the
  * later DISK_SYNC would succeed.
  *
- * Aligned pieces bypass the cache, since fetch would drop their pages anyway. */
+ * Aligned pieces of any size bypass the cache, since fetch would drop their pages anyway. So the disk has the
+ * inventory's note at rest when this returns. */
 static int write_behind(const struct disk_job *job)
 {
     bool aligned = ((uintptr_t)job->data | job->offset | job->size) % DISK_ALIGNMENT == 0;
-    bool direct = aligned && job->size >= WRITE_BEHIND_SIZE && direct_begun(job->fd);
+    bool direct = aligned && direct_begun(job->fd);
     int status = write_all(job->fd, job->data, (size_t)job->size, job->offset);
-    if (direct)
-        (void)direct_ended(job->fd);
-    if (status != OK || job->size < WRITE_BEHIND_SIZE)
+    bool bypassed = direct && direct_ended(job->fd);
+    if (status != OK || (job->size < WRITE_BEHIND_SIZE && (bypassed || !aligned)))
         return status;
     unsigned flags = SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
     return durable_write_out(job->fd, job->offset, job->size, flags) ? OK : disk_error_from_errno(errno);

@@ -264,6 +264,53 @@ static void after_a_torn_write_damage_is_damage_again(void **state)
     bench_free(bench);
 }
 
+static bool inventory_is_synced(struct machine *machine)
+{
+    const struct disk_testing_file *file = disk_testing_file(&machine->disk, "inventory");
+    return memcmp(file->seen, file->stable, file->size) == 0;
+}
+
+static void rest(struct machine *machine, int64_t ms)
+{
+    machine->bench->now_ns += ms * NS_PER_MS;
+    machine_settle(machine);
+}
+
+/* The machine restarts, and the last write is unreadable. Only the note at rest tells that it was not torn. */
+static void damage_of_a_write_that_came_alone_is_damage(void **state)
+{
+    (void)state;
+    enum { AT_ONCE, AFTER_A_REST, AFTER_A_LONG_REST };
+    for (int stop = AT_ONCE; stop <= AFTER_A_LONG_REST; stop++) {
+        struct bench *bench = begin(3);
+        struct machine *machine = bench_machine(bench, 1);
+        machine->options.wal_segment_bytes = 1 << 20;
+        machine->options.boot = 1;
+        machine = start(bench);
+        for (int i = 0; i < 3; i++) {
+            rest(machine, 100);
+            add(machine, 1);
+        }
+        if (stop >= AFTER_A_REST) {
+            rest(machine, 50);
+            assert_false(inventory_is_synced(machine));
+            assert_true(node_next_timer_ns(machine->node) <= bench->now_ns + 5 * NS_PER_S);
+        }
+        if (stop == AFTER_A_LONG_REST) {
+            rest(machine, 5000);
+            assert_true(inventory_is_synced(machine));
+        }
+        machine_stop(machine);
+        struct disk_testing_file *file = disk_testing_file(&machine->disk, "inventory");
+        memcpy(file->stable, file->seen, file->size); /* the disk has kept its power */
+        spoil_end(machine);
+        machine->options.boot = 2;
+        uint64_t first = 0;
+        assert_int_equal(gaps(start(bench), &first), stop != AT_ONCE);
+        bench_free(bench);
+    }
+}
+
 /* The log has its life's number in each record, and takes none of an older life behind them: a clock that was set back
  * must not make this life an older one. */
 static void request_busy(struct machine *machine, bool read)
@@ -489,6 +536,7 @@ int main(void)
         cmocka_unit_test(the_last_segment_is_missed),
         cmocka_unit_test(the_first_segment_is_missed),
         cmocka_unit_test(after_a_torn_write_damage_is_damage_again),
+        cmocka_unit_test(damage_of_a_write_that_came_alone_is_damage),
         cmocka_unit_test(a_quiet_groups_last_records_are_missed),
         cmocka_unit_test(without_its_identity_a_life_is_a_later_one),
         cmocka_unit_test(the_others_tell_a_lost_identity),

@@ -2,7 +2,12 @@
  *
  * The note follows the facts by a turn or so: it is written when a group first has something durable, when a checkpoint
  * is, once for each segment of the log, and when the log has come to rest. So it costs a busy node one block for 16 MiB
- * of log, and what it says is never more than what is there. */
+ * of log, and what it says is never more than what is there.
+ *
+ * Each write of the log vouches for those before it, so the note at rest is what tells damage to the last write from a
+ * tear (storage/wal.c). It goes to the disk without a sync, since a write that comes alone would otherwise cost two. That
+ * outlasts the process and the operating system, but the disk's cache may lose it with the power. So it is written again,
+ * durably, if no further write has come after some seconds. */
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -11,7 +16,7 @@
 #include "node/kernel/node_internal.h"
 #include "storage/aside.h"
 
-enum { REST_MS = 50, AGAIN_S = 1 };
+enum { REST_MS = 50, LONG_REST_S = 5, AGAIN_S = 1 };
 
 /* ---- findings ---- */
 
@@ -76,10 +81,17 @@ static bool log_rests(struct node *node)
     return end > node->inventory.log_end && node->now_ns >= node->rest_at_ns;
 }
 
+/* When the note at rest is to be made durable. */
+static int64_t sync_at_ns(const struct node *node)
+{
+    return node->inventory_file.unsynced ? node->rest_at_ns + LONG_REST_S * NS_PER_S : INT64_MAX;
+}
+
 int64_t node_kept_next_ns(const struct node *node)
 {
-    bool waits = node->inventory_file.open && !node->inventory_file.busy && node->rest_end > node->inventory.log_end;
-    return waits ? node->rest_at_ns : INT64_MAX;
+    if (!node->inventory_file.open || node->inventory_file.busy)
+        return INT64_MAX;
+    return node->rest_end > node->inventory.log_end ? node->rest_at_ns : sync_at_ns(node);
 }
 
 void member_checkpoint_kept(struct member *member)
@@ -96,7 +108,7 @@ bool member_is_noted(const struct member *member)
 static bool has_news(struct node *node)
 {
     uint64_t first = wal_segment_first(node->wal), end = wal_durable_end(node->wal);
-    bool news = log_rests(node) || (end > first && node->inventory.log_end <= first);
+    bool news = end > first && node->inventory.log_end <= first;
     for (struct member *member = node->awake; member != NULL; member = member->rest.next) {
         if (member_is_noted(member))
             continue;
@@ -181,12 +193,16 @@ void node_kept_turn(struct node *node)
 {
     remove_damaged(node);
     open_again(node);
-    if (!node->inventory_file.open || node->inventory_file.busy || !has_news(node))
+    if (!node->inventory_file.open || node->inventory_file.busy)
         return;
+    bool rests = log_rests(node), syncs = has_news(node) || node->now_ns >= sync_at_ns(node);
+    if (!rests && !syncs)
+        return;
+    syncs |= node->inventory.log_end == 0; /* a writing has failed, which may have had any news */
     if (node->inventory.group_count >= INVENTORY_GROUPS_FEW)
         node_keep_hosted(node);
     node_kept_refresh(node);
-    int error = inventory_write(&node->inventory_file, &node->inventory);
+    int error = (syncs ? inventory_write : inventory_write_unsynced)(&node->inventory_file, &node->inventory);
     if (error < 0)
         node_kept_complete(node, error);
 }
