@@ -122,7 +122,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 3
             failureThreshold: 2
-          # The node finds the memory limit by itself, and keeps half of it for data.
+          # The node finds the memory limit by itself, and keeps half of it for data, or more above 2Gi.
           resources:
             requests: {cpu: 500m, memory: 1Gi}
             limits: {memory: 1Gi}

@@ -247,8 +247,7 @@ struct node_options {
     void (*region_free)(struct heap *heap);
     void (*region_tend)(struct heap *heap); /* node_trim calls it for each heap of region_make; may be NULL */
     uint64_t regions_bytes_max;             /* address space that the data of one group may take; 0: there is enough */
-    /* What the process may use in all: half is for the groups' data, a quarter for clients' requests and answers, and
-     * the rest for the program, its scripts and the copies that a checkpoint keeps. 0: there is no limit. */
+    /* What the process may use in all, which memory_margin.h divides. 0: there is no limit. */
     uint64_t memory_bytes;
     uint32_t thread_count;      /* that may execute commands at the same time; 0 means one */
     bool allow_ablations;       /* the laboratory */
@@ -410,8 +409,8 @@ const char *node_calls_hindered(const struct node *node, uint32_t one, uint32_t 
 /* Appends the bytes of the answer that a door is being given. A large answer is moved if the node does not need it any
  * more, so `bytes` must not be read afterwards. False: there is no memory, and nothing has changed. */
 bool node_answer_append(struct node *node, struct buffer *out, struct span bytes);
-/* The memory that clients' input, requests and answers may take together: a quarter of options.memory_bytes. At a
- * gateway it is at most what its members keep, and so it changes when they connect. */
+/* The memory that clients' input, requests and answers may take together (memory_margin.h). At a
+ * gateway it is at most what its members keep, and so it changes when they connect. A high maxmemory lowers it. */
 uint64_t node_reserve_bytes(const struct node *node);
 /* The size of the largest request for whose copies the members have memory beside their present data. */
 uint64_t node_request_bytes_max(const struct node *node);

@@ -218,8 +218,9 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
      .help = "the size of a node's data beyond which keys are evicted, or writes are refused with OOM; with 0, only "
              "--memory-limit applies. It is a setting of the cluster, like --maxmemory-policy"},
     {"memory-limit", 0, OPTION_BYTES, "SIZE", AT(memory_limit), 0, 65536 * GIB,
-     .help = "the memory that the whole process may use, at least 64mb; half of it is for data. Below 256mb it "
-             "may be exceeded under load. 0 means the limit of its container, or else the machine's memory"},
+     .help = "the memory that the whole process may use, at least 64mb; half of it is for data, "
+             "rising to three quarters from 4gb up. Below 256mb it may be exceeded under load. 0 means the limit of "
+             "its container, or else the machine's memory"},
     {"maxmemory-policy", 0, OPTION_TEXT, "NAME", AT(memory_policy), .only = "server",
      .help = "which keys are evicted when memory is full, such as allkeys-lru; it changes the cluster's setting "
              "only if the node founds the cluster, or had another value at its previous start"},

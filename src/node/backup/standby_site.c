@@ -9,6 +9,7 @@
 #include "base/array.h"
 #include "base/crc32c.h"
 #include "node/backup/marker_internal.h"
+#include "node/memory_margin.h"
 
 enum { ROW_SIZE = 25, REPEAT_MS = 1000, BELIEVED_MS = 2500, CURRENT_MS = 5000 };
 
@@ -212,7 +213,7 @@ void node_site_report(struct node *node, bool promises)
         whole = append_row(&rows, node->members[i]);
         tell_feeders(node, node->members[i]);
     }
-    const struct site_report report = {promises, node->options->memory_bytes / 8 * 5, buffer_span(&rows)};
+    const struct site_report report = {promises, memory_for_copies(node->options->memory_bytes), buffer_span(&rows)};
     if (whole) {
         take_report(node, node->options->id, &report);
         send_report(node, &report);

@@ -7,13 +7,14 @@
 #include "node/memory/memory_rules.h"
 #include "service/directory/directory_shards.h"
 
-/* On a large machine an operator's maxmemory may take more than half, as long as 4 GiB remain. */
+/* On a large machine an operator's maxmemory may take a part of the margin. */
 uint64_t node_data_share(const struct node *node)
 {
     uint64_t memory = node->options->memory_bytes, maxmemory = grants_of(node)->maxmemory;
     if (memory == 0)
         return UINT64_MAX;
-    return larger(memory / 2, smaller(maxmemory + maxmemory / 7 + node_reserves(node), beyond(memory, 4 * GIB)));
+    uint64_t wanted = maxmemory + maxmemory / 7 + node_reserves(node);
+    return larger(memory_for_data(memory), smaller(wanted, beyond(memory, MEMORY_MARGIN_KEPT_BYTES)));
 }
 
 uint64_t member_granted(const struct member *member)
@@ -27,12 +28,6 @@ static bool follows_keys(const struct node *node)
     return node_follows(node, node->options->id) && directory_slots_end(&node->directory, 0) > 0;
 }
 
-/* The share, and half of the other memory. */
-static uint64_t follower_budget(const struct node *node)
-{
-    return node_data_share(node) + beyond(node->options->memory_bytes, node_data_share(node)) / 2;
-}
-
 /* What remains of a follower's budget for this group when `default` is full. */
 static uint64_t room_beside_default(const struct member *member)
 {
@@ -43,7 +38,7 @@ static uint64_t room_beside_default(const struct member *member)
     uint64_t others = larger(used_by(first), smaller(first->memory->share, node_data_share(node)));
     for (uint32_t i = 1; i < node->member_count; i++)
         others += node->members[i] != member ? held(node->members[i]) : 0;
-    return beyond(follower_budget(node), others);
+    return beyond(node_budget_max(node), others);
 }
 
 /* Makes `bytes` what a service may have, if `kept_by` says how much the other service keeps. */
@@ -79,13 +74,12 @@ uint64_t member_grantable(const struct member *member, bool last_resort)
     return member_within_reserves(member, most, held);
 }
 
-/* Old versions for checkpoints may use what is free of the share, and some of the node's own memory. */
+/* Old versions for checkpoints may use what is free of the share, and some of the margin. */
 uint64_t node_heaps_allowed(const struct node *node)
 {
-    uint64_t memory = node->options->memory_bytes;
-    uint64_t allowed = larger(memory / 16 * 11, node_data_share(node) + (memory - node_data_share(node)) / 8 * 3);
-    allowed = larger(allowed, node_data_budget(node) + (grants_of(node)->surplus_bytes > 0 ? memory / 16 : 0));
+    uint64_t margin = node_margin(node), allowed = node_data_share(node) + margin / 8 * 3;
+    allowed = larger(allowed, node_data_budget(node) + (grants_of(node)->surplus_bytes > 0 ? margin / 8 : 0));
     if (grants_of(node)->heap_bytes > node_data_share(node) && follows_keys(node))
-        allowed = larger(allowed, smaller(node_data_bytes(node), follower_budget(node)) + memory / 16);
+        allowed = larger(allowed, smaller(node_data_bytes(node), node_budget_max(node)) + margin / 8);
     return allowed;
 }

@@ -3,6 +3,7 @@
 #define LOCKSTEP_NODE_MEMORY_MEMORY_INTERNAL_H
 
 #include "base/compare.h"
+#include "node/memory_margin.h"
 #include "node/node_members.h"
 #include "node/part.h"
 
@@ -89,9 +90,19 @@ static inline struct upkeep *upkeep_of(const struct member *member)
     return &((struct member_memory *)member->parts[PART_memory])->upkeep;
 }
 
-static inline bool is_too_much(uint64_t memory_bytes, uint64_t heap_bytes, uint64_t data_bytes)
+/* What the data of all groups of the node may take; UINT64_MAX: there is no limit (grant_budget.c). */
+uint64_t node_data_share(const struct node *node);
+
+/* The memory beside that share; 0: there is no limit. */
+static inline uint64_t node_margin(const struct node *node)
 {
-    return heap_bytes > memory_bytes / 16 * 15 && data_bytes > memory_bytes / 4 * 3;
+    return beyond(node->options->memory_bytes, node_data_share(node));
+}
+
+static inline bool is_too_much(const struct node *node, uint64_t heap_bytes, uint64_t data_bytes)
+{
+    uint64_t memory = node->options->memory_bytes, margin = node_margin(node);
+    return heap_bytes > memory - margin / 8 && data_bytes > memory - margin / 2;
 }
 
 /* Would the node have to suspend a member, or stop, if its data grew by `more_bytes` and shrank by `freed_bytes`? */
@@ -100,13 +111,13 @@ static inline bool node_is_too_small(const struct node *node, uint64_t more_byte
     uint64_t memory = node->options->memory_bytes;
     uint64_t heaps = beyond(grants_of(node)->heap_bytes + more_bytes, freed_bytes);
     return heaps > memory / 2 && /* this spares the sum of the data */
-           is_too_much(memory, heaps, beyond(node_data_bytes(node) + more_bytes, freed_bytes));
+           is_too_much(node, heaps, beyond(node_data_bytes(node) + more_bytes, freed_bytes));
 }
 
 /* What all heaps together may hold, with a margin to where the node stops. */
 static inline uint64_t node_heaps_max(const struct node *node)
 {
-    return node->options->memory_bytes / 8 * 7;
+    return node->options->memory_bytes - node_margin(node) / 4;
 }
 
 /* node_memory.c */
@@ -189,7 +200,5 @@ void member_grant_before_update(struct member *member);
 /* grant_budget.c */
 /* The greater of the group's bound and this node's grant, which may be on its way. */
 uint64_t member_granted(const struct member *member);
-/* What the data of all groups of the node may take; UINT64_MAX: there is no limit. */
-uint64_t node_data_share(const struct node *node);
 
 #endif

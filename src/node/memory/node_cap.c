@@ -11,13 +11,14 @@
 #include "node/node_members.h"
 
 enum {
-    STEP_PARTS = 64,        /* of the node's memory: the greatest step */
-    LEAST_CAP_PARTS = 1024, /* of it: a lower cap would leave `default` too little for changing the members */
+    STEP_PARTS = 32,        /* of the node's margin: the greatest step */
+    CAPPED_PARTS = 64,      /* of a share: one that is lower by more is a cap */
+    LEAST_CAP_PARTS = 1024, /* of the memory: a lower cap would leave `default` too little to change the members */
 };
 
 bool member_is_capped(const struct member *member, uint64_t share)
 {
-    return member->memory->own.share != 0 && member->memory->own.share + share / STEP_PARTS < share;
+    return member->memory->own.share != 0 && member->memory->own.share + share / CAPPED_PARTS < share;
 }
 
 /* The other services size what they keep by the share. Under a cap the broker would drop messages that it acknowledges,
@@ -31,7 +32,7 @@ static bool holds_keys(const struct member *member)
  * full four of the greatest beyond that room. So as the room runs out, all groups come to share one such step. */
 static uint64_t step_of(const struct node *node, uint64_t free_bytes)
 {
-    uint64_t most = node->options->memory_bytes / STEP_PARTS;
+    uint64_t most = node_margin(node) / STEP_PARTS;
     return smaller(larger(free_bytes / 4, most / node->member_count), most);
 }
 

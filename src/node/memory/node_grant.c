@@ -58,7 +58,7 @@ void node_limit_services(struct node *node, uint64_t bytes)
 /* Each thread may run a script at the same time. */
 static uint64_t scratch_of(const struct node *node)
 {
-    uint64_t bytes = node->options->memory_bytes / 8 / larger(node->options->thread_count, 1);
+    uint64_t bytes = memory_margin(node->options->memory_bytes) / 4 / larger(node->options->thread_count, 1);
     return larger(smaller(bytes / MIB * MIB, GIB), MIB);
 }
 

@@ -21,7 +21,7 @@ void member_watch_heap(struct member *member)
 static bool keeps_deleted(const struct member *member)
 {
     const struct checkpointing *state = &member->checkpointing;
-    uint64_t much = larger(member->node->options->memory_bytes / LARGE_PARTS, 4 * MIB);
+    uint64_t much = larger(node_margin(member->node) / 8, 4 * MIB);
     return member->memory != NULL && state->service_open && !member->memory->checkpoint_given_up &&
            smaller(state->data_bytes, heap_used(member->service_heap)) > data_of(member) + much;
 }
@@ -46,7 +46,7 @@ static void make_room_for_twin(const struct member *twin)
     struct member *parent = member_twin_parent(twin);
     if (parent == NULL || !parent->checkpointing.service_open || parent->memory->checkpoint_given_up)
         return;
-    uint64_t to_come = beyond(data_of(parent), data_of(twin)), much = node->options->memory_bytes / 16;
+    uint64_t to_come = beyond(data_of(parent), data_of(twin)), much = node_margin(node) / 8;
     if (to_come > 0 && heap_used(parent->service_heap) > data_of(parent) + much &&
         node_load(node).heap_bytes + to_come > node_heaps_max(node))
         give_up_checkpoint(parent);
@@ -60,7 +60,7 @@ void member_grant_before_update(struct member *member)
     if (node->checkpoints_open == 0 || node->member_count == 1 || member->memory == NULL || memory == 0)
         return;
     uint64_t spare = beyond(member->memory->bound, data_of(member));
-    if (spare < memory / 64)
+    if (spare < node_margin(node) / 32)
         return;
     make_room_for_twin(member);
     for (struct member *other = node->awake; other != NULL; other = other->rest.next)

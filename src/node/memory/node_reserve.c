@@ -34,14 +34,18 @@ static uint64_t memory_for_clients(const struct node *node)
     return own < members ? own : members;
 }
 
+static uint64_t margin_for_clients(const struct node *node)
+{
+    return smaller(memory_margin(memory_for_clients(node)), node_margin(node));
+}
+
 uint64_t node_reserve_bytes(const struct node *node)
 {
     const struct node_options *options = node->options;
     if (options->memory_bytes == 0 || rule_is_off(&options->groups[0], SAFEGUARD_CLIENT_RESERVE))
         return NODE_RESERVE_UNLIMITED;
     /* Where address space is limited, the node's heap for bundles and answers can be the tighter limit. */
-    uint64_t quarter = memory_for_clients(node) / 4;
-    return quarter < options->working_bytes ? quarter : options->working_bytes;
+    return smaller(margin_for_clients(node) / 2, options->working_bytes);
 }
 
 /* Every member may take such a request at the same moment. The leader then holds one that is arriving from each of the
@@ -51,9 +55,9 @@ uint64_t node_request_bytes_max(const struct node *node)
 {
     enum { COPIES_ALONE = 4, COPIES_BESIDE_MEMBERS = 6 };
     const struct group_spec *spec = node->member_count > 0 ? node->members[0]->spec : NULL;
-    uint64_t usable = memory_for_clients(node) / 8 * 7;
     if (node_reserve_bytes(node) == NODE_RESERVE_UNLIMITED || spec == NULL)
         return UINT64_MAX;
-    uint64_t data = grants_of(node)->heap_bytes < usable / 4 * 3 ? grants_of(node)->heap_bytes : usable / 4 * 3;
-    return (usable - data) / (spec->member_count > 1 ? spec->member_count + COPIES_BESIDE_MEMBERS : COPIES_ALONE);
+    uint64_t margin = margin_for_clients(node), least = margin / 16 * 7; /* a full node still takes requests */
+    uint64_t free = larger(beyond(memory_for_clients(node) - margin / 4, grants_of(node)->heap_bytes), least);
+    return free / (spec->member_count > 1 ? spec->member_count + COPIES_BESIDE_MEMBERS : COPIES_ALONE);
 }

@@ -67,5 +67,5 @@ struct node_shares node_shares(const struct node *node, uint32_t group)
 bool node_is_overfull(const struct node *node)
 {
     uint64_t share = node_data_share(node);
-    return grants_of(node)->heap_bytes > share && beyond(node_data_bytes(node), share) > share / 8;
+    return grants_of(node)->heap_bytes > share && beyond(node_data_bytes(node), share) > node_margin(node) / 8;
 }

@@ -1,7 +1,7 @@
 /* How a node keeps its services from starving each other (memory_internal.h).
  *
  * The groups `names` and `mqtt` are the *services* here, and all other groups hold *keys*. Each service that the node
- * hosts has a *reserve* of a sixteenth of the usual share for data, and the keys have twice that. A reserve counts as
+ * hosts has a *reserve* of a thirty-second of its memory, and the keys have twice that. A reserve counts as
  * used even while it is empty, so no other group is granted it. The rest goes to whoever needs it first.
  *
  * A service gets its reserve even if keys have filled the share before its group came to this node. The node is then

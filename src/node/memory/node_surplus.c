@@ -29,10 +29,10 @@ static uint64_t surplus_of(const struct member *member)
     return member_duplicate_bytes(member) + (state->has_surplus ? beyond(state->peak_bytes, data_of(member)) : 0);
 }
 
-/* Up to three quarters of the node's memory, which leaves the clients theirs. */
+/* Up to half of the margin, which leaves the clients theirs. */
 uint64_t node_budget_max(const struct node *node)
 {
-    return larger(node_data_share(node), node->options->memory_bytes / 4 * 3);
+    return node_data_share(node) + node_margin(node) / 2;
 }
 
 static uint64_t budget_with(const struct node *node, uint64_t surplus_bytes)

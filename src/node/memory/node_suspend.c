@@ -44,8 +44,9 @@ static void stop_too_small(struct node *node)
     char what[REASON_SIZE];
     (void)snprintf(what, sizeof what,
                    "the groups' data takes over %" PRIu64 " MiB, and this node may use only %" PRIu64
-                   " MiB in all; give it twice as much memory as there is data",
-                   grants_of(node)->heap_bytes / MIB, node->options->memory_bytes / MIB);
+                   " MiB in all; give it at least %" PRIu64 " MiB",
+                   grants_of(node)->heap_bytes / MIB, node->options->memory_bytes / MIB,
+                   memory_that_holds(grants_of(node)->heap_bytes) / MIB + 1);
     node_fail(node, "%s (%s)", what, ERROR_NO_MEMORY);
 }
 
@@ -106,12 +107,12 @@ bool member_must_stop_loading(const struct member *member)
         directory_find_number(&node->directory, member->spec->group)->shard.standing != SHARD_LISTED)
         return false;
     uint64_t data = beyond(node_data_bytes(node), data_of(member)) + heap_used(member->service_heap);
-    return is_too_much(memory, node_load(node).heap_bytes, data);
+    return is_too_much(node, node_load(node).heap_bytes, data);
 }
 
 bool node_has_room_for(const struct node *node, uint64_t bytes)
 {
-    uint64_t data_max = larger(node_data_share(node), node->options->memory_bytes / 8 * 5);
+    uint64_t data_max = larger(node_data_share(node), memory_for_copies(node->options->memory_bytes));
     return node_data_bytes(node) + bytes <= data_max && node_load(node).heap_bytes + bytes <= node_heaps_max(node);
 }
 

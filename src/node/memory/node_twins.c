@@ -17,7 +17,7 @@
 #include "node/node_maxmemory.h"
 #include "node/node_shards.h"
 
-enum { SMALL_STEP_PARTS = 64 }; /* of the node's memory */
+enum { SMALL_STEP_PARTS = 32 }; /* of the node's margin */
 
 struct member *member_twin_parent(const struct member *member)
 {
@@ -72,7 +72,7 @@ bool node_twin_has_room(const struct node *node, uint32_t heir)
     uint64_t memory = node->options->memory_bytes, bytes = memory != 0 ? bytes_to_come(twin) : 0;
     if (is_premature(twin) && node_data_bytes(node) + bytes > node_data_share(node))
         return false;
-    if (memory == 0 || (has_begun(twin) && bytes < memory / SMALL_STEP_PARTS))
+    if (memory == 0 || (has_begun(twin) && bytes < node_margin(node) / SMALL_STEP_PARTS))
         return true;
     for (uint32_t i = 0; i < node->member_count; i++) {
         const struct member *other = node->members[i];

@@ -7,6 +7,7 @@
 #include "tools/watch/survey.h"
 #include "tools/watch/tally.h"
 #include "host/real/host.h"
+#include "node/memory_margin.h"
 #include "service/broker/broker.h"
 #include "service/names/names.h"
 
@@ -25,6 +26,12 @@ static struct phrase as_megabytes(double bytes)
 static double memory_of(const json_t *node)
 {
     return fmin(figure(node, "settings.memory_limit_bytes"), figure(node, "info.total_system_memory"));
+}
+
+/* Applies a function of node/memory_margin.h to a figure, which may be missing or absurd. */
+static double apply(uint64_t (*function)(uint64_t), double bytes)
+{
+    return bytes >= 0 && bytes < 0x1p62 ? (double)function((uint64_t)bytes) : bytes;
 }
 
 /* A figure that an older release does not tell. */
@@ -55,11 +62,11 @@ static double room_for_keys(const json_t *node)
 /* The highest maxmemory that fits every node. */
 static double safe_maxmemory(const json_t *nodes)
 {
-    double memory = INFINITY;
+    double room = INFINITY;
     FOR_EACH (node, nodes)
         if (holds_data(node))
-            memory = fmin(memory, fmin(memory_of(node), room_for_keys(node) / DATA_SHARE));
-    return SAFE_SHARE * memory;
+            room = fmin(room, fmin(apply(memory_for_data, memory_of(node)), room_for_keys(node)));
+    return SAFE_SHARE * (room / DATA_SHARE);
 }
 
 /* With shards, or with groups on some of the nodes, they hold different amounts. */
@@ -87,8 +94,9 @@ static void look_at_memory_limit(const struct exam *exam, const json_t *node, ui
     struct advice advice = {
         exam, finding_add(exam, FINDING_MAXMEMORY_ABOVE_LIMIT, id,
                           "maxmemory of node %u is %s, but its machine, container or --memory-limit allows the whole "
-                          "process only %s\nLower maxmemory to less than half of that, or give the node more memory.",
-                          id, limit > 0 ? amount_of_bytes(limit).text : "not set", amount_of_bytes(memory).text)};
+                          "process only %s\nLower maxmemory to less than %s, or give the node more memory.",
+                          id, limit > 0 ? amount_of_bytes(limit).text : "not set", amount_of_bytes(memory).text,
+                          amount_of_bytes(apply(memory_for_data, memory)).text)};
     double safe = safe_maxmemory(exam->nodes), held = most_data(exam->nodes);
     if (held > safe)
         remedy_begin(advice, "If keys may be evicted, or writes refused, until %s of data have shrunk to %s",
@@ -101,7 +109,7 @@ static void look_at_memory_limit(const struct exam *exam, const json_t *node, ui
 /* Restarts the nodes with memory for so many bytes of keys and of the services. `maxmemory` may be NULL. */
 static void remedy_more_memory(struct advice advice, double keys, double services, const char *maxmemory)
 {
-    double memory = fmax(keys / SAFE_SHARE + services / DATA_SHARE, HOST_MEMORY_ENOUGH);
+    double memory = fmax(apply(memory_that_holds, ceil(keys / SAFE_SHARE * DATA_SHARE + services)), HOST_MEMORY_ENOUGH);
     remedy_begin(advice, "If all data must stay, first give each machine or container %s of memory for its node",
                  amount_of_bytes(memory).text);
     FOR_EACH (node, advice.exam->nodes) {
@@ -497,6 +505,12 @@ static void look_at_suspended(const struct exam *exam, const json_t *node, uint3
 
 /* ---- clients ---- */
 
+static uint64_t memory_with_twice_the_margin(uint64_t bytes)
+{
+    uint64_t margin = 2 * memory_margin(bytes);
+    return memory_margin(2 * margin) >= margin ? 2 * margin : 4 * margin;
+}
+
 static void look_at_memory_for_clients(const struct exam *exam, const json_t *node, uint32_t id)
 {
     double bytes = figure(node, "full_client_memory_bytes");
@@ -509,9 +523,10 @@ static void look_at_memory_for_clients(const struct exam *exam, const json_t *no
                           "Find the clients that send much or do not read (tot-mem in CLIENT LIST), or give the node "
                           "more memory.",
                           amount_of_bytes(bytes).text, id)};
+    double memory = apply(memory_with_twice_the_margin, memory_of(node));
     remedy_begin(advice, "If the clients need that much, first give its machine or container %s of memory",
-                 amount_of_bytes(2 * memory_of(node)).text);
-    step_restart(advice, node, SETTINGS("memory-limit", as_megabytes(2 * memory_of(node)).text));
+                 amount_of_bytes(memory).text);
+    step_restart(advice, node, SETTINGS("memory-limit", as_megabytes(memory).text));
 }
 
 void findings_of_memory(const struct exam *exam)

@@ -8,6 +8,7 @@
 #include "front/resp/core/front_text.h"
 #include "front/resp/tx/tx.h"
 #include "node/capabilities.h"
+#include "node/node_maxmemory.h"
 #include "node/node_members.h"
 #include "service/kv/kv_room.h"
 
@@ -74,7 +75,7 @@ const char *reserve_error_full(struct front *front)
     buffer_clear(&front->text);
     front_print(&front->text,
                 "OOM nothing was executed: other requests and unread answers fill the %llu bytes that this node keeps "
-                "for its clients (a quarter of its memory); send it again later",
+                "for its clients; send it again later",
                 (unsigned long long)front->reserve.limit);
     return text_of(front);
 }
@@ -109,7 +110,7 @@ const char *reserve_error_answer(struct connection *connection, uint64_t size)
     uint64_t limit = cut_by_group ? front->access.command_bytes_max : reserve_answer_max(connection);
     const char *name = cut_by_group && !front->reserve.follows_members ? without_vote
                        : limit == connection->output_bytes_max         ? limits_output_name(connection)
-                       : limit == front->reserve.single_max            ? "an eighth of this node's memory,"
+                       : limit == front->reserve.single_max            ? "this node's memory allows for one answer,"
                                                                        : "the limit of one answer here,";
     front->counters.over_limit[USER_OUTPUT]++;
     buffer_clear(&front->text);
@@ -269,7 +270,8 @@ static bool make_space(struct front *front, uint64_t size, uint64_t spared)
 static void close_before_memory_ends(struct front *front)
 {
     const struct reserve *reserve = &front->reserve;
-    uint64_t unused = beyond(2 * reserve->limit, node_data_bytes(front->node)); /* of the data's half of the memory */
+    uint64_t for_data = larger(2 * reserve->limit, node_maxmemory(front->node).keys_max);
+    uint64_t unused = beyond(for_data, node_data_bytes(front->node));
     uint64_t most = reserve->limit + reserve->limit / 8 + unused / 4 * 3;
     if (reserve->held > most)
         close_largest(front, CLOSE_ANY, abandoned_bytes, SPARED_BYTES, reserve->held - most);
@@ -370,9 +372,10 @@ void reserve_turn(struct front *front, reserve_resume *resume)
 {
     struct reserve *reserve = &front->reserve;
     struct connection *first;
-    if (reserve->follows_members)
+    bool may_change = front->options.memory_bytes_max != 0 || reserve->limit < front->options.reserve_bytes;
+    if (reserve->follows_members || may_change)
         set_limits(front, node_reserve_bytes(front->node));
-    else if (reserve->held > reserve->limit)
+    if (!reserve->follows_members && reserve->held > reserve->limit)
         close_before_memory_ends(front);
     if (may_read_again(reserve))
         read_again(front);

@@ -1,5 +1,8 @@
 /* The memory that a group may use, and what the commands report of it, at three whole nodes. */
+#include "front/resp/core/front_internal.h"
 #include "front/resp/groups/groups_nodes_test.h"
+#include "node/memory_margin.h"
+#include "node/node_maxmemory.h"
 #include "node/node_members.h"
 
 static void submit_setrange(const char *key, const char *offset)
@@ -176,6 +179,53 @@ static void a_guests_write_does_not_overtake_the_first_grant_of_memory(void **st
     }
 }
 
+static void a_larger_node_has_no_less_for_data_or_beside_it(void **state)
+{
+    (void)state;
+    for (uint64_t memory = 64 << 20; memory < UINT64_C(64) << 30; memory += 1 << 20) {
+        assert_true(memory_for_data(memory + 1) >= memory_for_data(memory));
+        assert_true(memory_margin(memory + 1) >= memory_margin(memory));
+        assert_true(memory_for_data(memory + (1 << 20)) > memory_for_data(memory));
+        assert_int_equal(memory_that_holds(memory_for_data(memory)), memory);
+    }
+}
+
+/* The nodes' own heaps are only said to be large enough for their clients. */
+static void found_large(uint64_t memory_bytes)
+{
+    prepare(memory_bytes);
+    start_and_join(true);
+    bench_machine(bench, 1)->options.working_bytes = SIZE_MAX;
+}
+
+static void a_large_node_has_three_quarters_for_data(void **state)
+{
+    (void)state;
+    static const struct {
+        uint64_t memory, data, clients;
+    } mebibytes[] = {{2048, 1024, 512}, {3072, 2048, 512}, {4096, 3072, 512}, {16384, 12288, 2048}};
+    for (size_t i = 0; i < sizeof mebibytes / sizeof *mebibytes; i++) {
+        found_large(mebibytes[i].memory << 20);
+        assert_int_equal(node_maxmemory(node_at(1)).keys_max, mebibytes[i].data << 20);
+        assert_int_equal(node_reserve_bytes(node_at(1)), mebibytes[i].clients << 20);
+        assert_int_equal(tear_down(NULL), 0);
+    }
+}
+
+static void clients_get_less_while_maxmemory_takes_a_part_of_the_margin(void **state)
+{
+    (void)state;
+    found_large(UINT64_C(64) << 30);
+    fronts[1]->options.reserve_bytes = node_reserve_bytes(node_at(1));
+    struct connection *client = connect_to(1);
+    ask(client, "CONFIG SET maxmemory 60gb", "+OK");
+    pass(100);
+    assert_int_equal(fronts[1]->reserve.limit, UINT64_C(2) << 30);
+    ask(client, "CONFIG SET maxmemory 0", "+OK");
+    pass(100);
+    assert_int_equal(fronts[1]->reserve.limit, UINT64_C(8) << 30);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -185,6 +235,9 @@ int main(void)
         cmocka_unit_test_teardown(a_follower_keeps_room_for_default_to_grow, tear_down),
         cmocka_unit_test_teardown(a_follower_evicts_at_maxmemory_but_not_because_it_is_small, tear_down),
         cmocka_unit_test_teardown(only_the_memory_of_the_nodes_that_have_a_group_counts, tear_down),
+        cmocka_unit_test(a_larger_node_has_no_less_for_data_or_beside_it),
+        cmocka_unit_test(a_large_node_has_three_quarters_for_data),
+        cmocka_unit_test_teardown(clients_get_less_while_maxmemory_takes_a_part_of_the_margin, tear_down),
         cmocka_unit_test_teardown(memory_commands_describe_the_node, tear_down),
         cmocka_unit_test_teardown(a_guests_write_does_not_overtake_the_first_grant_of_memory, tear_down),
     };
