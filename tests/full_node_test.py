@@ -41,7 +41,9 @@ def info(node, name):
 def check_peaks(cluster, what):
     cluster.check_alive(what)
     peaks = [memory(node, "VmHWM") for node in cluster.nodes]
-    print(f"{what}: at most {[peak // MIB for peak in peaks]} of {LIMIT // MIB} MiB", flush=True)
+    given_up = [pathlib.Path(node.log).read_text().count("gave up a checkpoint") for node in cluster.nodes]
+    print(f"{what}: at most {[peak // MIB for peak in peaks]} of {LIMIT // MIB} MiB, {given_up} checkpoints given up",
+          flush=True)
     assert max(peaks) < LIMIT, what
 
 

@@ -27,6 +27,8 @@ enum {
     PBFT_MEMBERS = 15,
     GATEWAY_PLACE = 4,
     CROWD = 32, /* groups, with one key each */
+    FULL_MEMORY_BYTES = 6 << 20,
+    FULL_KEYS = 165, /* nearly fill half of that */
 };
 
 struct trial {
@@ -39,6 +41,7 @@ struct trial {
     bool is_mixed;     /* that group uses Raft, whatever the first one uses */
     bool is_crowded;   /* all clients write to a crowd of groups in turn */
     bool is_patient;   /* writes may take twice as long */
+    bool is_full;      /* the data fills the nodes' memory, and is overwritten */
     bool splits;       /* the first group is split while the clients write */
     int64_t copies_ms; /* at this time it is split as at level 10 instead, by a copy; 0: never */
 };
@@ -48,10 +51,12 @@ static struct {
     int (*submit)(struct disk *door, const struct disk_request *request);
     int64_t asked_ns[SITE_LINES]; /* 0: no answer is awaited */
     bool has_group, has_learner, has_split;
-    uint32_t writes, crowd;
+    uint32_t sent, writes, crowd;
     uint64_t excess_bytes;      /* the most of a slow node */
     uint64_t backlog_bytes;     /* the same for what its backlog has held */
     uint64_t view, checkpoints; /* the latter of slow nodes */
+    uint64_t given_up;          /* of their checkpoints */
+    bool was_cramped;
 } run;
 
 static int submit_slowly(struct disk *door, const struct disk_request *request)
@@ -72,6 +77,8 @@ static void write_value(const struct world *world, struct line *line)
     char group = run.trial.two_groups && line->number > 0 && !is_idle ? 'b' : 'a';
     if (run.trial.is_crowded)
         line_say(line, "*3\r\n$3\r\nSET\r\n$3\r\n%02u:\r\n$%d\r\n", run.writes % CROWD, VALUE_BYTES);
+    else if (run.trial.is_full)
+        line_say(line, "*3\r\n$3\r\nSET\r\n$4\r\n%04u\r\n$%d\r\n", run.sent++ * 7 % FULL_KEYS, VALUE_BYTES);
     else
         line_say(line, "*3\r\n$3\r\nSET\r\n$3\r\n%c:%u\r\n$%d\r\n", group, run.writes % KEYS, VALUE_BYTES);
     site_bytes_add(&line->sent, span_of(value, sizeof value));
@@ -135,6 +142,10 @@ static void watch_slow_node(struct world *world, struct process *process)
         run.excess_bytes = process->node->log_excess_bytes;
     if (run.backlog_bytes < process->node->backlog.held_bytes)
         run.backlog_bytes = process->node->backlog.held_bytes;
+    run.given_up = node_counters(process->node)->checkpoints_failed;
+    run.was_cramped |= process->node->members[0]->checkpointing.is_cramped;
+    if (run.trial.is_full)
+        return; /* its log is as large as its data */
     if (run.trial.is_mixed && run.trial.slow != PBFT_MEMBERS)
         return; /* it must store what the faster nodes accept */
     /* The others go on without a slow follower or learner, so it gets a whole window in each group. */
@@ -153,6 +164,8 @@ static void attend(struct world *world)
         world_do(world, &(struct plan_item){.kind = PLAN_ADMIT, .node = 4, .at_ns = world->now_ns});
         run.has_learner = true;
     }
+    for (uint32_t place = 0; place < world->node_count && run.trial.is_full; place++)
+        world->processes[place].options.memory_bytes = FULL_MEMORY_BYTES;
     if (run.writes == 0)
         return;
     for (uint32_t place = 0; place < world->node_count; place++)
@@ -182,6 +195,8 @@ static struct world_result try(struct trial trial)
         options.founders = 3;
         options.followers = true;
     }
+    if (trial.is_full)
+        options.time_ns = 3 * RUN_S * NS_PER_S;
     memset(&run, 0, sizeof run);
     run.trial = trial;
     struct sites_plot plot = {.serve = serve, .attend = attend, .whole = true, .brisk = true, .is_alone = true};
@@ -304,6 +319,18 @@ static void raft_does_not_wait_for_what_pbft_has_written(void **state)
     assert_true(run.excess_bytes > LOG_BYTES);
 }
 
+static void a_full_node_holds_writes_rather_than_give_up_its_checkpoints(void **state)
+{
+    (void)state;
+    struct trial trial = {.protocol = "raft", .slow = VOTERS, .slow_ms = 3 * SLOW_MS, .is_full = true, .is_patient = true};
+    assert_string_equal(try(trial).sentence, "");
+    assert_true(run.writes > 3 * FULL_KEYS && run.was_cramped);
+    assert_int_equal(run.given_up, 0);
+    trial.rule_off = SAFEGUARD_BACK_PRESSURE;
+    (void)try(trial);
+    assert_true(run.given_up > 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -317,6 +344,7 @@ int main(void)
         cmocka_unit_test(writes_go_on_while_the_checkpoints_of_many_groups_hang),
         cmocka_unit_test(writes_go_on_while_a_checkpoint_hangs),
         cmocka_unit_test(a_group_whose_whole_log_is_beyond_the_allowance_is_held_too),
+        cmocka_unit_test(a_full_node_holds_writes_rather_than_give_up_its_checkpoints),
         cmocka_unit_test(pbft_holds_the_clients_of_a_member),
         cmocka_unit_test(pbft_holds_the_clients_of_a_gateway),
         cmocka_unit_test(pbft_and_raft_share_the_log),

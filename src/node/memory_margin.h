@@ -4,7 +4,8 @@
  * nor the data's share ever falls as the memory rises. Whatever a node may take beside its data is a part of the margin:
  *
  *     1/2  clients' input, requests and replies (memory/node_reserve.c)
- *     3/8  old versions for checkpoints; a checkpoint that needs more is given up (memory/node_heaps.c)
+ *     3/8  old versions for checkpoints, and 1/4 in a large node; writes slow down as that fills
+ *          (kernel/node_pressure.c), and a checkpoint that needs more is given up (memory/node_heaps.c)
  *     1/4  the working memory of commands, for which the old versions make way
  *
  * The program, the log's buffers and the messages under way have the rest. */

@@ -14,7 +14,6 @@
 #include "node/kernel/node_loan.h"
 #include "node/kernel/node_parts.h"
 #include "node/kernel/node_pressure.h"
-#include "node/memory_margin.h"
 #include "node/node_rules.h"
 
 enum {
@@ -173,9 +172,8 @@ static bool keeps_much(const struct member *member)
 {
     enum { NOTICED_BYTES = 4 << 20 };
     uint64_t data = member->service->bytes_used(member->service_self);
-    uint64_t memory = member->node->options->memory_bytes;
-    uint64_t much = smaller(data, memory != 0 ? smaller(memory_margin(memory), MEMORY_MARGIN_KEPT_BYTES) : data) / 4;
-    return member->node->memory_is_scarce && heap_used(member->service_heap) > data + much + NOTICED_BYTES;
+    return (member->node->memory_is_scarce && heap_used(member->service_heap) > data + data / 4 + NOTICED_BYTES) ||
+           member_versions_exceed(member, 3);
 }
 
 /* Of its growth during a checkpoint, the log may take `eighths` at once, and another half in step with the checkpoint;

@@ -11,6 +11,10 @@
  * refused. Clients wait for their replies, and the protocol's windows bound what else arrives. All groups share the
  * log, so the records of all are held.
  *
+ * Writes also make the service keep old versions for the checkpoint, which is given up if they take too much memory. On
+ * a large node that comes long before the log's limit. So from five eighths of that memory on, the log gets no more than
+ * the slowest pace, until the checkpoint has freed some.
+ *
  * PBFT's members would take one that holds its votes for a faulty one, so it is their clients that are held. The node
  * hands in no more writes while its last ones are in held records (node_hand_in.c), and keeps a gateway's answers as
  * long (gateway/node_client.c). Writes that faster nodes let in must be stored nevertheless. So the other groups do not
@@ -50,17 +54,42 @@ uint64_t member_log_growth(const struct member *member)
     return size > 0 ? larger(size / 8 * 3, member->service->bytes_used(member->service_self) / 2) : 0;
 }
 
-/* What the slowest pace has allowed since the checkpoint began. */
+/* What the slowest pace has allowed since then. */
+static uint64_t bytes_since(const struct node *node, int64_t then_ns)
+{
+    return node->options->wal_segment_bytes * (uint64_t)((node->now_ns - then_ns) / NS_PER_MS) / 1000;
+}
+
 static uint64_t bytes_for_time(const struct member *member)
 {
-    const struct node *node = member->node;
-    return node->options->wal_segment_bytes * (uint64_t)((node->now_ns - member->saving.began_ns) / NS_PER_MS) / 1000;
+    return bytes_since(member->node, member->saving.began_ns);
 }
 
 static uint64_t lead_bytes(const struct member *member)
 {
     uint64_t for_progress = member_log_growth(member) / 2 * steps_done(&member->checkpointing) / STEPS;
     return larger(member->checkpointing.lead_bytes, bytes_beyond(for_progress, bytes_for_time(member)));
+}
+
+bool member_versions_exceed(const struct member *member, uint64_t eighths)
+{
+    if (!member->checkpointing.service_open || member->memory == NULL || member->memory->heap_max == 0)
+        return false;
+    uint64_t data = member->service->bytes_used(member->service_self);
+    uint64_t allowed = beyond(member->memory->heap_max, data) / 8 * eighths;
+    uint64_t noticed = smaller(4 << 20, member->node->options->memory_bytes / 64);
+    return beyond(heap_used(member->service_heap), data) > larger(allowed, noticed);
+}
+
+static void look_at_versions(struct member *member)
+{
+    struct checkpointing *state = &member->checkpointing;
+    bool was_cramped = state->is_cramped;
+    state->is_cramped = member_versions_exceed(member, 5);
+    if (state->is_cramped && !was_cramped) {
+        state->cramped_bytes = wal_bytes_from(member->node->wal, member->spec->group, state->began_position);
+        state->cramped_ns = member->node->now_ns;
+    }
 }
 
 uint64_t member_log_excess(const struct member *member)
@@ -78,7 +107,9 @@ uint64_t member_log_excess(const struct member *member)
     uint64_t unearned = larger(start, member->service->bytes_used(member->service_self)) + half;
     uint64_t excess = bytes_beyond(length, unearned + earned);
     uint64_t most = bytes_beyond(grown, segment + earned); /* the segment in which it began was there before */
-    return excess < most ? excess : most;
+    uint64_t for_memory = state->is_cramped ? beyond(grown, state->cramped_bytes + bytes_since(node, state->cramped_ns))
+                                            : 0;
+    return larger(smaller(excess, most), for_memory);
 }
 
 static uint64_t log_excess(struct node *node)
@@ -90,6 +121,7 @@ static uint64_t log_excess(struct node *node)
         if (member->checkpointing.writer == NULL)
             continue;
         member->checkpointing.lead_bytes = lead_bytes(member);
+        look_at_versions(member);
         excess = larger(excess, member_log_excess(member));
     }
     return excess;

@@ -8,6 +8,8 @@
 uint64_t member_log_growth(const struct member *member);
 /* By how many bytes the log is longer than the member's checkpoint allows at its present stage; 0 without one. */
 uint64_t member_log_excess(const struct member *member);
+/* Do the old versions for its checkpoint take more than so many eighths of the memory that they may take? */
+bool member_versions_exceed(const struct member *member, uint64_t eighths);
 /* Sets node.backlog: what waits for many groups' checkpoints, or for a split (node_backlog.c). */
 void node_measure_backlog(struct node *node);
 /* Sets node.log_excess_bytes, before the members of a turn are stepped. */

@@ -158,6 +158,9 @@ struct checkpointing {
     uint64_t began_position;          /* of the log */
     uint64_t data_bytes, added_bytes; /* of the service then, that it is to write; of the file so far */
     uint64_t lead_bytes;              /* the most by which it has been ahead of the slowest pace (node_pressure.c) */
+    bool is_cramped;                  /* the memory for old versions is short, */
+    int64_t cramped_ns;               /* since then, */
+    uint64_t cramped_bytes;           /* when the log had grown by so much */
     bool service_open, service_done, finishing;
     int64_t next_piece_ns; /* pieces keep a distance, so that commands and the other processes get their time */
 };

@@ -74,10 +74,12 @@ uint64_t member_grantable(const struct member *member, bool last_resort)
     return member_within_reserves(member, most, held);
 }
 
-/* Old versions for checkpoints may use what is free of the share, and some of the margin. */
+/* Old versions for checkpoints may use what is free of the share, and some of the margin. Where the data is larger than
+ * the margin, they leave some of that to the holes between the values. */
 uint64_t node_heaps_allowed(const struct node *node)
 {
-    uint64_t margin = node_margin(node), allowed = node_data_share(node) + margin / 8 * 3;
+    uint64_t share = node_data_share(node), margin = node_margin(node);
+    uint64_t allowed = share + margin / 8 * 3 - smaller(beyond(share, margin) / 16, margin / 8);
     allowed = larger(allowed, node_data_budget(node) + (grants_of(node)->surplus_bytes > 0 ? margin / 8 : 0));
     if (grants_of(node)->heap_bytes > node_data_share(node) && follows_keys(node))
         allowed = larger(allowed, smaller(node_data_bytes(node), node_budget_max(node)) + margin / 8);
