@@ -48,8 +48,8 @@ def check_peaks(cluster, what):
 
 
 def load(node, kind, keys, *more):
-    return [PROGRAM, "bench", "-q", "-p", str(node.port), "-t", kind, "-k", str(keys), "-d", str(VALUE_SIZE), "-c", "16",
-            "-P", "16", *more]
+    return [PROGRAM, "bench", "-q", "-p", str(node.port), "-t", kind, "-k", str(keys), "-d", str(VALUE_SIZE),
+            "-c", "16", "-P", "16", *more]
 
 
 def fill(cluster):

@@ -37,7 +37,8 @@ def count(system: System, pause_s: float, writes: int) -> list[int]:
         for tracer, _ in tracers:
             tracer.terminate()
             tracer.wait()
-        return [len(SYNC.findall(trace.read())) for _, trace in tracers]
+        counts = [len(SYNC.findall(trace.read())) for _, trace in tracers]
+    return counts
 
 
 def measure(bench: Bench, lockstep: type[System]) -> None:
@@ -50,7 +51,7 @@ def measure(bench: Bench, lockstep: type[System]) -> None:
                          f"{max(counts) / writes:.2f}"])
     bench.section(
         "Syncs for a write that comes alone",
-        "One client sends a SET to the leader of three nodes, and pauses after each. strace counts each node's calls of "
-        "`fsync` and `fdatasync`, and its writes to the log, which are synchronous. A node whose log has rested for 5 s "
-        "syncs [its note of the log's end](../operating/repair.md#an-unreadable-last-write) once.",
+        "One client sends a SET to the leader of three nodes, and pauses after each. strace counts each node's calls "
+        "of `fsync` and `fdatasync`, and its writes to the log, which are synchronous. A node whose log has rested for "
+        "5 s syncs [its note of the log's end](../operating/repair.md#an-unreadable-last-write) once.",
         ["pause", "writes", "syncs per write and node", "at the node with the most"], rows)

@@ -22,9 +22,11 @@ int world_disk_write_back(struct world_disk *disk, struct world_file *file, uint
         world_disk_take_write(disk, file, false, offset, data, size);
         return OK;
     }
-    uint64_t way = medium->fail_draw++ % WRITE_ERROR_WAYS;
-    /* The inventory is written so often that it would leave no failure to the checkpoints. */
-    medium->fail_left -= strcmp(file->name, "inventory") != 0;
+    /* The real host waits until the disk has the inventory's blocks, so the write itself tells of a failure. That file
+     * is written so often that it would leave no failure to the checkpoints, so it uses none up. */
+    bool is_inventory = strcmp(file->name, "inventory") == 0;
+    uint64_t way = is_inventory ? WRITE_ERROR_TO_WRITE : medium->fail_draw++ % WRITE_ERROR_WAYS;
+    medium->fail_left -= !is_inventory;
     medium->failed++;
     world_file_resize(disk->heap, file, (size_t)offset + size);
     file->failed = (struct failed_write){.happened = true,

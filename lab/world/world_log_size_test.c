@@ -322,7 +322,8 @@ static void raft_does_not_wait_for_what_pbft_has_written(void **state)
 static void a_full_node_holds_writes_rather_than_give_up_its_checkpoints(void **state)
 {
     (void)state;
-    struct trial trial = {.protocol = "raft", .slow = VOTERS, .slow_ms = 3 * SLOW_MS, .is_full = true, .is_patient = true};
+    struct trial trial = {
+        .protocol = "raft", .slow = VOTERS, .slow_ms = 3 * SLOW_MS, .is_full = true, .is_patient = true};
     assert_string_equal(try(trial).sentence, "");
     assert_true(run.writes > 3 * FULL_KEYS && run.was_cramped);
     assert_int_equal(run.given_up, 0);

@@ -1,7 +1,8 @@
 /* How a node divides its memory between its data and everything else, which is called the *margin*.
  *
  * The margin is half of a small node and a quarter of a large one. Between 2 and 4 GiB it stays at 1 GiB, so neither it
- * nor the data's share ever falls as the memory rises. Whatever a node may take beside its data is a part of the margin:
+ * nor the data's share ever falls as the memory rises. Whatever a node may take beside its data is a part of the
+ * margin:
  *
  *     1/2  clients' input, requests and replies (memory/node_reserve.c)
  *     3/8  old versions for checkpoints, and 1/4 in a large node; writes slow down as that fills

@@ -5,9 +5,9 @@
  * of log, and what it says is never more than what is there.
  *
  * Each write of the log vouches for those before it, so the note at rest is what tells damage to the last write from a
- * tear (storage/wal.c). It goes to the disk without a sync, since a write that comes alone would otherwise cost two. That
- * outlasts the process and the operating system, but the disk's cache may lose it with the power. So it is written again,
- * durably, if no further write has come after some seconds. */
+ * tear (storage/wal.c). It goes to the disk without a sync, since a write that comes alone would otherwise cost two.
+ * That outlasts the process and the operating system, but the disk's cache may lose it with the power. So it is written
+ * again, durably, if no further write has come after some seconds. */
 #include <stdarg.h>
 #include <stdio.h>
 

@@ -12,8 +12,8 @@
  * log, so the records of all are held.
  *
  * Writes also make the service keep old versions for the checkpoint, which is given up if they take too much memory. On
- * a large node that comes long before the log's limit. So from five eighths of that memory on, the log gets no more than
- * the slowest pace, until the checkpoint has freed some.
+ * a large node that comes long before the log's limit. So from five eighths of that memory on, the log gets no more
+ * than the slowest pace, until the checkpoint has freed some.
  *
  * PBFT's members would take one that holds its votes for a faulty one, so it is their clients that are held. The node
  * hands in no more writes while its last ones are in held records (node_hand_in.c), and keeps a gateway's answers as
