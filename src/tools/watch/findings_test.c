@@ -177,6 +177,20 @@ static void no_group_refuses_writes_unnoticed(void **state)
     json_decref(nodes);
 }
 
+/* A node of 4 GiB has no more for its clients than one of 2 GiB. */
+static void the_advice_for_large_nodes_follows_their_margin(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(1, "[1]");
+    tell(nodes, 1, "{\"settings\": {\"memory_limit_bytes\": 2147483648}, \"full_client_memory_bytes\": 1e7}");
+    assert_true(advises(nodes, "8192mb"));
+    tell(nodes, 1,
+         "{\"settings\": {\"memory_limit_bytes\": 4294967296}, \"key_bytes_max\": 3221225472,"
+         " \"info\": {\"maxmemory\": 1e10}}");
+    assert_true(advises(nodes, "2304mb"));
+    json_decref(nodes);
+}
+
 static void a_node_that_is_down_still_limits_its_group(void **state)
 {
     (void)state;
@@ -397,6 +411,7 @@ int main(void)
         cmocka_unit_test(a_shard_has_no_leader_that_only_a_bystander_remembers),
         cmocka_unit_test(the_maxmemory_of_a_start_limits_the_names),
         cmocka_unit_test(a_full_service_is_named_with_what_fills_it),
+        cmocka_unit_test(the_advice_for_large_nodes_follows_their_margin),
         cmocka_unit_test(no_group_refuses_writes_unnoticed),
         cmocka_unit_test(a_node_that_is_down_still_limits_its_group),
         cmocka_unit_test(a_suspended_member_is_named_and_not_taken_for_lost),
