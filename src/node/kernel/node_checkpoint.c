@@ -172,7 +172,8 @@ static bool keeps_much(const struct member *member)
 {
     enum { NOTICED_BYTES = 4 << 20 };
     uint64_t data = member->service->bytes_used(member->service_self);
-    return member->node->memory_is_scarce && heap_used(member->service_heap) > data + data / 4 + NOTICED_BYTES;
+    return (member->node->memory_is_scarce && heap_used(member->service_heap) > data + data / 4 + NOTICED_BYTES) ||
+           member_versions_exceed(member, 3);
 }
 
 /* Of its growth during a checkpoint, the log may take `eighths` at once, and another half in step with the checkpoint;
