@@ -1,10 +1,11 @@
--- Checks mutual-exclusion.c, which states the task. The first line with NO says what is wrong.
+-- Checks mutual-exclusion.c or mutual-exclusion.protocol.lua, which states the task.
+-- The first line with NO says what is wrong.
 scenario "exercise: mutual exclusion"
 
 local nodes, order, asked
 
 local function begin(title, size)
-    group { protocol = "mutual-exclusion.c", nodes = size, title = title, clients = 32 }
+    group { protocol = "./mutual-exclusion", nodes = size, title = title, clients = 32 }
     nodes, order, asked = size, {}, {}
     local inside
     when("any enters INSIDE", function(seen)

@@ -1,9 +1,10 @@
--- Checks paxos.c, which states the task. The first line with NO says what is wrong.
+-- Checks paxos.c or paxos.protocol.lua, which states the task.
+-- The first line with NO says what is wrong.
 scenario "exercise: single-decree Paxos"
 
 -- Nobody is simply told the outcome, so that each node has to find it by the rules.
 local function begin(title, nodes)
-    group { protocol = "paxos.c", nodes = nodes or 3, title = title }
+    group { protocol = "./paxos", nodes = nodes or 3, title = title }
     wait "10ms"
     print(title)
     lose "any sends DECIDED"

@@ -1,8 +1,9 @@
--- Checks reliable-broadcast.c, which states the task. The first line with NO says what is wrong.
+-- Checks reliable-broadcast.c or reliable-broadcast.protocol.lua, which states the task.
+-- The first line with NO says what is wrong.
 scenario "exercise: reliable broadcast"
 
 local function begin(title)
-    group { protocol = "reliable-broadcast.c", nodes = 4, title = title }
+    group { protocol = "./reliable-broadcast", nodes = 4, title = title }
     wait "10ms"
     print(title)
 end

@@ -1,4 +1,5 @@
--- Checks ring-election.c, which states the task. The first line with NO says what is wrong.
+-- Checks ring-election.c or ring-election.protocol.lua, which states the task.
+-- The first line with NO says what is wrong.
 scenario "exercise: election on a ring"
 
 local function sent(type, nodes)
@@ -11,7 +12,7 @@ local function sent(type, nodes)
 end
 
 local function election(title, nodes, seed, beginners, gap)
-    group { protocol = "ring-election.c", nodes = nodes, seed = seed, title = title }
+    group { protocol = "./ring-election", nodes = nodes, seed = seed, title = title }
     wait "10ms"
     print(title)
     local best, asked = 1, {}

@@ -1,8 +1,9 @@
--- Checks two-phase-commit.c, which states the task. The first line with NO says what is wrong.
+-- Checks two-phase-commit.c or two-phase-commit.protocol.lua, which states the task.
+-- The first line with NO says what is wrong.
 scenario "exercise: two-phase commit"
 
 local function begin(title)
-    group { protocol = "two-phase-commit.c", nodes = 3, title = title }
+    group { protocol = "./two-phase-commit", nodes = 3, title = title }
     wait "10ms"
     print(title)
 end

@@ -356,4 +356,4 @@ const struct subcommand cli_explore = {
         "mpi with 3 and --channel fifo;\n"
         "others with 2 nodes and --channel any. All of these end within seconds. Defaults below are those of raft.\n"
         "\n"
-        "PROTOCOL may be a C file of your own, such as `lockstep new protocol NAME` writes."};
+        "PROTOCOL may be your own C or Lua file, such as `lockstep new protocol NAME` writes."};

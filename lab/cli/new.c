@@ -10,9 +10,14 @@
 
 #include "lab/cli/cli.h"
 #include "lab/cli/scenario_folder.h"
+#include "lab/own/own.h"
 #include "tools/words.h"
 
 enum { PATH_SIZE = SCENARIO_PATH_SIZE + NAME_MAX + 32, LINE_SIZE = 256 };
+
+struct arguments {
+    bool lua;
+};
 
 /* Exercises lie beside the scenarios, in the source and where they are installed. */
 static bool bundled(const char *name, const char *ending, char out[PATH_SIZE])
@@ -52,14 +57,16 @@ static bool copy(const char *from, const char *to)
     return done;
 }
 
-static int new_protocol(const char *name)
+static int new_protocol(const char *name, bool lua)
 {
+    lua = lua || words_end_with(name, ".lua");
+    const char *ending = lua ? ".lua" : ".c";
     char from[PATH_SIZE], file[PATH_MAX], quoted[4 * PATH_MAX];
     if (name[0] == '\0' || name[strlen(name) - 1] == '/' ||
         snprintf(file, sizeof file, "%s%s%s", name[0] == '-' ? "./" : "", name,
-                 words_end_with(name, ".c") ? "" : ".c") >= (int)sizeof file)
+                 words_end_with(name, ending) ? "" : ending) >= (int)sizeof file)
         subcommand_refuse(&cli_new, "'%.100s' is no name for a file", name);
-    if (!bundled("template", ".c", from))
+    if (!bundled("template", lua ? OWN_LUA_ENDING : ".c", from))
         return not_installed();
     if (!copy(from, file))
         return CLI_FAILED;
@@ -76,7 +83,7 @@ static int new_protocol(const char *name)
 
 static int is_scenario(const struct dirent *entry)
 {
-    return words_end_with(entry->d_name, ".lua");
+    return words_end_with(entry->d_name, ".lua") && !words_end_with(entry->d_name, OWN_LUA_ENDING);
 }
 
 struct exercise {
@@ -88,12 +95,14 @@ static void describe(const char *scenario, struct exercise *out)
 {
     char path[PATH_SIZE];
     snprintf(out->name, sizeof out->name, "%.*s", (int)(strlen(scenario) - strlen(".lua")), scenario);
-    FILE *in = bundled(out->name, ".c", path) ? fopen(path, "r") : NULL;
+    FILE *in = bundled(out->name, ".c", path) || bundled(out->name, OWN_LUA_ENDING, path) ? fopen(path, "r") : NULL;
     if (in == NULL)
         return;
     if (fgets(out->line, sizeof out->line, in) == NULL)
         out->line[0] = '\0';
     out->line[strcspn(out->line, "\n")] = '\0';
+    const char *words = out->line + strspn(out->line, "/*- ");
+    memmove(out->line, words, strlen(words) + 1);
     fclose(in);
 }
 
@@ -120,18 +129,21 @@ static int list_exercises(void)
         return CLI_FAILED;
     qsort(all, (size_t)count, sizeof *all, by_line);
     for (int i = 0; i < count; i++)
-        printf("%-20s %s\n", all[i].name, all[i].line + strspn(all[i].line, "/* "));
+        printf("%-20s %s\n", all[i].name, all[i].line);
     free(all);
     return CLI_OK;
 }
 
-static int new_exercise(const char *name)
+static int new_exercise(const char *name, bool lua)
 {
     char skeleton[PATH_SIZE], scenario[PATH_SIZE];
     if (!bundled("", "", skeleton))
         return not_installed();
-    if (strchr(name, '/') != NULL || !bundled(name, ".c", skeleton) || !bundled(name, ".lua", scenario))
+    if (strchr(name, '/') != NULL || !bundled(name, ".lua", scenario) || words_end_with(scenario, OWN_LUA_ENDING))
         subcommand_refuse(&cli_new, "there is no exercise '%.100s'; `lockstep new exercise` lists them", name);
+    if (!bundled(name, lua ? OWN_LUA_ENDING : ".c", skeleton))
+        subcommand_refuse(&cli_new, "the exercise '%.100s' is not there in %s", name,
+                          lua ? "Lua" : "C; try --lua");
     const char *code = strrchr(skeleton, '/') + 1, *script = strrchr(scenario, '/') + 1;
     if (!copy(skeleton, code))
         return CLI_FAILED;
@@ -148,17 +160,20 @@ static int new_exercise(const char *name)
 
 static int new_main(int argc, char **argv)
 {
-    char nothing = 0;
-    int count = subcommand_read(&cli_new, &nothing, argc, argv);
+    struct arguments arguments = {0};
+    int count = subcommand_read(&cli_new, &arguments, argc, argv);
     bool exercise = count > 0 && strcmp(argv[1], "exercise") == 0;
     if (exercise && count == 1)
         return list_exercises();
     if (count != 2 || (!exercise && strcmp(argv[1], "protocol") != 0))
         subcommand_refuse(&cli_new, "it takes `protocol NAME`, `exercise NAME`, or `exercise` for a list");
-    return exercise ? new_exercise(argv[2]) : new_protocol(argv[2]);
+    return exercise ? new_exercise(argv[2], arguments.lua) : new_protocol(argv[2], arguments.lua);
 }
 
-static const struct option options[] = {{0}};
+static const struct option options[] = {
+    {"lua", 0, OPTION_ON, NULL, OPTION_AT(struct arguments, lua),
+     .help = "write the protocol in Lua, which needs no compiler: as NAME.lua, or for an exercise as NAME.protocol.lua"},
+    {0}};
 
 const struct subcommand cli_new = {
     "new",
@@ -168,7 +183,7 @@ const struct subcommand cli_new = {
     .options = options,
     .about =
         "Writes files to begin with, and never overwrites one. `sim`, `explore`, `mutants` and scenarios take such a\n"
-        "C file in place of a protocol's name, and compile it with $CC or cc. See lockstep_protocol(3).\n"
+        "file in place of a protocol's name, and compile a C file with $CC or cc. See lockstep_protocol(3).\n"
         "\n"
         "  protocol NAME   writes NAME.c, a small protocol that works\n"
         "  exercise        lists the exercises\n"

@@ -34,8 +34,10 @@ const struct protocol *subcommand_protocol(const struct subcommand *command, int
     if (name[0] == '\0')
         subcommand_refuse(command, "a protocol is missing; there are%s", text);
     char file[PATH_MAX];
-    if (found == NULL && snprintf(file, sizeof file, "%s.c", argv[1]) < PATH_MAX && access(file, F_OK) == 0)
-        subcommand_refuse(command, "there is no protocol '%s'; for your own, write %s", name, file);
+    static const char *const endings[] = {".c", OWN_LUA_ENDING, ".lua"};
+    for (size_t i = 0; found == NULL && i < sizeof endings / sizeof endings[0]; i++)
+        if (snprintf(file, sizeof file, "%s%s", argv[1], endings[i]) < PATH_MAX && access(file, F_OK) == 0)
+            subcommand_refuse(command, "there is no protocol '%s'; for your own, write %s", name, file);
     if (found == NULL)
         subcommand_refuse(command, "there is no protocol '%s'; there are%s", name, text);
     return found;

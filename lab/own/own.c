@@ -1,5 +1,4 @@
 /* Loading a protocol's file, once in a process (own.h). */
-#include <dlfcn.h>
 #include <errno.h>
 #include <limits.h>
 #include <stdarg.h>
@@ -8,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/hash.h"
 #include "lab/own/own_internal.h"
 
 static struct own *loaded;
@@ -26,18 +26,38 @@ bool own_refuse(char *why, const char *path, const char *format, ...)
     return false;
 }
 
+void own_mix_file(const char *path, uint64_t *digest)
+{
+    FILE *in = fopen(path, "r");
+    if (in == NULL)
+        return;
+    for (int byte; (byte = getc(in)) != EOF;)
+        *digest = hash_mix(*digest, (uint64_t)byte + 1);
+    fclose(in);
+}
+
+static bool ends_with(const char *name, const char *ending)
+{
+    return strlen(name) > strlen(ending) && strcmp(name + strlen(name) - strlen(ending), ending) == 0;
+}
+
+/* ".c", ".lua" or NULL. */
+static const char *ending_of(const char *name)
+{
+    return ends_with(name, ".c") ? ".c" : ends_with(name, ".lua") ? ".lua" : NULL;
+}
+
 bool own_is_file(const char *name)
 {
-    size_t length = strlen(name);
-    return length > 2 && strcmp(name + length - 2, ".c") == 0;
+    return ending_of(name) != NULL || strncmp(name, "./", 2) == 0;
 }
 
 /* The name is one word in reports and rules, whatever the file is called. */
 static void take_name(struct own *own, const char *path)
 {
-    const char *slash = strrchr(path, '/'), *file = slash != NULL ? slash + 1 : path;
-    size_t stem = strlen(file) - 2;
-    snprintf(own->name, sizeof own->name, "%.*s.c", (int)(stem < OWN_NAME_SIZE - 3 ? stem : OWN_NAME_SIZE - 3), file);
+    const char *slash = strrchr(path, '/'), *file = slash != NULL ? slash + 1 : path, *ending = ending_of(path);
+    size_t stem = strlen(file) - strlen(ending), room = OWN_NAME_SIZE - 1 - strlen(ending);
+    snprintf(own->name, sizeof own->name, "%.*s%s", (int)(stem < room ? stem : room), file, ending);
     for (char *at = own->name; *at != '\0'; at++)
         if (strchr("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-", *at) == NULL)
             *at = '_';
@@ -57,17 +77,9 @@ static bool is_readable(struct own *own, const char *path)
 
 static bool load(struct own *own, const char *path)
 {
-    void *library = is_readable(own, path) ? own_compile(path, &own->digest, own->why) : NULL;
-    if (library == NULL)
-        return false;
-    own->code = dlsym(library, "protocol");
-    if (own->code == NULL)
-        return own_refuse(own->why, path,
-                          "it must define `const struct lockstep_protocol protocol`, without `static`; "
-                          "`lockstep new protocol NAME` writes an example");
     take_name(own, path);
     own->protocol.name = own->name;
-    if (!own_declare(own, dlsym(library, "lockstep_message_fields"), path))
+    if (!is_readable(own, path) || !(ends_with(path, ".c") ? own_c_load(own, path) : own_lua_load(own, path)))
         return false;
     own_member_fill(&own->protocol);
     own_exhibit_fill(own);
@@ -89,12 +101,32 @@ static char *whole_path(const char *path)
     return whole;
 }
 
+/* Adds the ending of the one language in which the file is there. */
+static bool choose_language(const char *stem, char path[PATH_MAX], char *why)
+{
+    const char *slash = strrchr(stem, '/'), *name = slash != NULL ? slash + 1 : stem;
+    while (strncmp(stem, "./", 2) == 0)
+        stem += 2;
+    bool in_c = snprintf(path, PATH_MAX, "%s.c", stem) < PATH_MAX && access(path, F_OK) == 0;
+    bool in_lua = snprintf(path, PATH_MAX, "%s" OWN_LUA_ENDING, stem) < PATH_MAX && access(path, F_OK) == 0;
+    if (in_c && in_lua)
+        return own_refuse(why, stem, "both %.60s.c and %.60s" OWN_LUA_ENDING " are there; move one away, or name one",
+                          name, name);
+    if (in_c)
+        snprintf(path, PATH_MAX, "%s.c", stem);
+    return in_c || in_lua || own_refuse(why, stem, "neither %.60s.c nor %.60s" OWN_LUA_ENDING " is there", name, name);
+}
+
 const struct protocol *own_load(const char *path, char why[OWN_WHY_SIZE])
 {
+    char chosen[PATH_MAX];
+    if (ending_of(path) == NULL && !choose_language(path, chosen, why))
+        return NULL;
+    path = ending_of(path) != NULL ? path : chosen;
     char *whole = whole_path(path);
     if (whole == NULL) {
         own_refuse(why, path, "cannot read it: %s%s", strerror(errno),
-                   errno == ENOENT ? "; `lockstep new protocol NAME` writes NAME.c" : "");
+                   errno == ENOENT ? "; `lockstep new protocol FILE` writes one" : "");
         return NULL;
     }
     struct own *own = loaded;

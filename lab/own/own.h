@@ -1,16 +1,15 @@
-/* A protocol of one's own: a C file that is written against include/lockstep_protocol.h, compiled and loaded at run
+/* A protocol of one's own: a file in C or Lua that uses the calls of include/lockstep_protocol.h, and is loaded at run
  * time. To the rest of the laboratory it is a protocol with an exhibit, like those of the build.
  *
  *   own.c          loads a file once, and knows what is loaded
- *   own_compile.c  runs the compiler
- *   own_symbols.c  refuses writable variables, and calls that could make two runs of a seed differ
  *   own_declare.c  makes the tables of a protocol from the file's names
  *   own_member.c   turns events into calls of the file's handlers
  *   own_calls.c    the functions of the header, which the program exports
- *   own_guard.c    catches crashes and endless loops in the file's code
  *   own_exhibit.c  checks across nodes, and what is explored by default
+ *   c/             compiles and runs C files; only this needs a compiler, dlopen() and signals
+ *   lua/           runs Lua files
  *
- * The file's code runs in this process, with the user's rights. The checks catch mistakes; they are no sandbox. */
+ * A C file's code runs in this process, with the user's rights. The checks catch mistakes; they are no sandbox. */
 #ifndef LOCKSTEP_LAB_OWN_OWN_H
 #define LOCKSTEP_LAB_OWN_OWN_H
 
@@ -20,10 +19,14 @@ struct exhibit;
 
 enum { OWN_WHY_SIZE = 400 };
 
-/* Does this name of a protocol mean a file? */
+/* Tells an exercise's protocol from its scenario, which is NAME.lua. */
+#define OWN_LUA_ENDING ".protocol.lua"
+
+/* Does this name of a protocol mean a file? It does if it ends with ".c" or ".lua". "./NAME" means NAME.c or
+ * NAME.protocol.lua, of which exactly one must be there. */
 bool own_is_file(const char *name);
 
-/* The protocol in that file, which lives as long as the process. Its name is the file's, with the ".c", so it is never
+/* The protocol in that file, which lives as long as the process. Its name is the file's, with its ending, so it is never
  * that of a built-in one. NULL: `why` has a sentence, and what the compiler said is on standard error. */
 const struct protocol *own_load(const char *path, char why[OWN_WHY_SIZE]);
 

@@ -2,6 +2,7 @@
  *
  * They take no context, so the call under way is a global. A wrong argument ends that call with a violation. */
 #include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/time.h"
@@ -13,54 +14,49 @@ static struct own_call *call;
 
 /* ---- into the file's code ---- */
 
-static void enter(void *context)
+const char *const own_entry_names[] = {"on_start", "on_message", "on_timer", "on_request",
+                                       "print",    "check",      "check_end"};
+
+/* Reports are lines. */
+static void make_one_line(char *text)
 {
-    const struct own_call *it = context;
-    const struct lockstep_protocol *code = it->own->code;
-    struct state *state = it->member != NULL ? (void *)it->member->state : NULL;
-    if (it->entry == OWN_START && code->on_start != NULL)
-        code->on_start(state);
-    else if (it->entry == OWN_MESSAGE)
-        code->on_message(state, it->number, it->input);
-    else if (it->entry == OWN_TIMER)
-        code->on_timer(state, it->number);
-    else if (it->entry == OWN_REQUEST)
-        code->on_request(state, it->number, it->value);
-    else if (it->entry == OWN_PRINT && code->print != NULL)
-        code->print(it->input);
-    else if (it->entry == OWN_CHECK && code->check != NULL)
-        code->check(it->input);
-    else if (it->entry == OWN_CHECK_END && code->check_end != NULL)
-        code->check_end(it->input);
+    for (size_t length = strlen(text); length > 0 && text[length - 1] == '\n'; length--)
+        text[length - 1] = '\0';
+    for (; *text != '\0'; text++)
+        if ((unsigned char)*text < ' ')
+            *text = ' ';
 }
 
-void own_blame(struct own_call *it, const char *tag, const char *deed)
+void own_blame(struct own_call *it, const char *tag, const char *place, const char *deed)
 {
-    static const char *const names[] = {"on_start", "on_message", "on_timer", "on_request",
-                                        "print",    "check",      "check_end"};
-    struct text text = text_begin(it->broken, sizeof it->broken);
-    const char *const words[] = {tag, " ", names[it->entry], "(", it->subject != NULL ? it->subject : "", ") ", deed};
-    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
-        text_add(&text, words[i]);
+    if (snprintf(it->broken, sizeof it->broken, "%s %s%s%s(%s) %s", tag, place, place[0] != '\0' ? ": " : "",
+                 own_entry_names[it->entry], it->subject != NULL ? it->subject : "", deed) > 0)
+        make_one_line(it->broken);
 }
 
 bool own_call(struct own_call *it)
 {
-    const struct effects before = it->out != NULL ? *it->out : (struct effects){0};
-    it->effects_before = before.count;
+    if (!it->own->has[it->entry])
+        return true;
+    it->effects_before = it->out != NULL ? it->out->count : 0;
     call = it;
-    const char *deed = own_guard(enter, it);
+    it->own->language->run(it);
     call = NULL;
-    if (deed != NULL && it->out != NULL)
-        *it->out = before; /* the last effect may be half written */
-    if (deed != NULL)
-        own_blame(it, "CRASH", deed);
-    if (deed != NULL && it->entry >= OWN_CHECK && strstr(deed, "pointer") != NULL)
-        own_blame(it, "CRASH", "used an invalid pointer; node[0] is NULL, and so is the state of a node that is down");
     return it->broken[0] == '\0';
 }
 
+struct own_call *own_calling(void)
+{
+    return call;
+}
+
 /* ---- mistakes ---- */
+
+static _Noreturn void leave(const char *tag, const char *deed)
+{
+    call->own->language->leave(call, tag, deed);
+    abort();
+}
 
 __attribute__((format(printf, 1, 2))) static _Noreturn void misuse(const char *format, ...)
 {
@@ -69,8 +65,7 @@ __attribute__((format(printf, 1, 2))) static _Noreturn void misuse(const char *f
     va_start(arguments, format);
     vsnprintf(deed, sizeof deed, format, arguments);
     va_end(arguments);
-    own_blame(call, "MISUSE", deed);
-    own_guard_leave();
+    leave("MISUSE", deed);
 }
 
 /* The member whose handler runs, which has room for one more effect. */
@@ -83,39 +78,28 @@ static struct own_member *acting(const char *function)
     return call->member;
 }
 
-/* Reports are lines. */
-static void make_one_line(char *text)
+void own_violate(const char *format, const char *sentence)
 {
-    for (size_t length = strlen(text); length > 0 && text[length - 1] == '\n'; length--)
-        text[length - 1] = '\0';
-    for (; *text != '\0'; text++)
-        if ((unsigned char)*text < ' ')
-            *text = ' ';
+    static const char capitals[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ-_0123456789";
+    size_t tag = strspn(format, capitals);
+    bool tagged = tag > 1 && tag < OWN_NAME_SIZE && format[tag] == ' ';
+    struct text text = text_begin(call->broken, sizeof call->broken);
+    text_add(&text, tagged ? "" : "INVARIANT ");
+    text_add(&text, sentence);
+    make_one_line(call->broken);
+    leave(NULL, NULL);
 }
 
 void lockstep_require(bool condition, const char *format, ...)
 {
-    static const char capitals[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ-_0123456789";
+    char sentence[OWN_SENTENCE_SIZE];
     if (condition)
         return;
-    size_t tag = strspn(format, capitals);
-    bool tagged = tag > 1 && tag < OWN_NAME_SIZE && format[tag] == ' ';
-    size_t length = (size_t)snprintf(call->broken, sizeof call->broken, "%s", tagged ? "" : "INVARIANT ");
     va_list arguments;
     va_start(arguments, format);
-    vsnprintf(call->broken + length, sizeof call->broken - length, format, arguments);
+    vsnprintf(sentence, sizeof sentence, format, arguments);
     va_end(arguments);
-    make_one_line(call->broken);
-    own_guard_leave();
-}
-
-void lockstep_assert_failed(const char *condition, const char *file, unsigned line, const char *function)
-{
-    char deed[OWN_SENTENCE_SIZE];
-    (void)file, (void)function;
-    snprintf(deed, sizeof deed, "failed assert(%.80s) in line %u", condition, line);
-    own_blame(call, "ASSERT", deed);
-    own_guard_leave();
+    own_violate(format, sentence);
 }
 
 /* ---- nodes ---- */

@@ -88,7 +88,7 @@ static bool take_fields(struct own *own, const char *text, const char *path)
                               name, own->field_count + length, LOCKSTEP_FIELDS_MAX);
         for (int i = 0; i < length; i++)
             snprintf(own->field_names[own->field_count++], sizeof own->field_names[0], array ? "%s[%d]" : "%s", name,
-                     i);
+                     own->language->first_index + i);
     }
     return true;
 }
@@ -202,9 +202,9 @@ static bool handlers_fit(struct own *own, const char *path)
     if (code->state_size > LOCKSTEP_STATE_MAX)
         return own_refuse(own->why, path, "struct state is too large: it has %zu bytes, and LOCKSTEP_STATE_MAX is %d",
                           code->state_size, LOCKSTEP_STATE_MAX);
-    const char *lacks = own->protocol.messages.count > 0 && code->on_message == NULL ? "message"
-                        : own->timers[0].name != NULL && code->on_timer == NULL      ? "timer"
-                        : own->command_count > 0 && code->on_request == NULL         ? "request"
+    const char *lacks = own->protocol.messages.count > 0 && !own->has[OWN_MESSAGE] ? "message"
+                        : own->timers[0].name != NULL && !own->has[OWN_TIMER]      ? "timer"
+                        : own->command_count > 0 && !own->has[OWN_REQUEST]         ? "request"
                                                                                      : NULL;
     return lacks == NULL || own_refuse(own->why, path, "its protocol has .%ss, but no .on_%s", lacks, lacks);
 }

@@ -22,7 +22,8 @@ static void tell(const void *state, struct fact_rows *out)
     uint64_t hash = 0;
     if (!self->started)
         return;
-    for (size_t at = 0; at < self->own->code->state_size; at += PIECE_SIZE) {
+    size_t size = self->own->language->state_size(self->own, self->state);
+    for (size_t at = 0; at < size; at += PIECE_SIZE) {
         uint64_t words[PIECE_WORDS];
         memcpy(words, self->state + at, sizeof words); /* the last piece ends in the fence */
         fact_state(out, BYTES, words[0], words[1], words[2]);
@@ -54,7 +55,7 @@ static const char *check_all(enum own_entry entry, const struct fact_rows *rows,
 static const char *check_now(struct facts *facts, struct fact fact)
 {
     (void)fact;
-    return own_current()->code->check != NULL ? check_all(OWN_CHECK, facts->now, facts->member_count) : NULL;
+    return own_current()->has[OWN_CHECK] ? check_all(OWN_CHECK, facts->now, facts->member_count) : NULL;
 }
 
 static const char *check_decision(struct facts *facts, struct fact fact)

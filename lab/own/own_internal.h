@@ -13,7 +13,7 @@
 
 enum {
     OWN_NAME_SIZE = 32,
-    OWN_SENTENCE_SIZE = 180,
+    OWN_SENTENCE_SIZE = 240,
     OWN_NOTE_SIZE = 100,
     OWN_LABEL_SIZE = 512,
     OWN_CALLS_MAX = 200,    /* effects of one handler */
@@ -22,6 +22,34 @@ enum {
     OWN_FENCE_SIZE = 64,    /* bytes behind the state that must stay zero */
     OWN_OP_FIRST = 0x100,   /* the op of request 0 */
 };
+
+/* ---- languages ---- */
+
+enum own_entry { OWN_START, OWN_MESSAGE, OWN_TIMER, OWN_REQUEST, OWN_PRINT, OWN_CHECK, OWN_CHECK_END };
+enum { OWN_ENTRY_COUNT = OWN_CHECK_END + 1 };
+extern const char *const own_entry_names[OWN_ENTRY_COUNT]; /* "on_start" */
+
+struct own;
+struct own_call;
+struct own_member;
+
+struct own_language {
+    int first_index; /* of an array */
+    /* A member has been created, with a state of zeros. */
+    void (*prepare)(struct own_member *member);
+    /* How many bytes of that state count. All behind them are zero. */
+    size_t (*state_size)(const struct own *own, const uint8_t *state);
+    /* Runs the file's function, and blames it if it crashes. */
+    void (*run)(struct own_call *call);
+    /* From a function that the file's code has called: blames the calling line, unless `tag` is NULL because the call
+     * has its sentence already, and goes back to run(). */
+    void (*leave)(struct own_call *call, const char *tag, const char *deed);
+};
+
+/* These read the file, fill in `language`, `runtime`, `code`, `has` and `digest`, and call own_declare(). A build that
+ * cannot run C files replaces own_c_load(), and leaves out the folder c/. */
+bool own_c_load(struct own *own, const char *path);
+bool own_lua_load(struct own *own, const char *path);
 
 /* ---- a loaded file ---- */
 
@@ -37,7 +65,10 @@ struct own {
     struct protocol protocol; /* first, so that one leads to the other */
     struct exhibit exhibit;
     struct service service;
-    const struct lockstep_protocol *code;
+    const struct own_language *language;
+    void *runtime;                        /* the language's */
+    const struct lockstep_protocol *code; /* only a C file's has functions */
+    bool has[OWN_ENTRY_COUNT];            /* the file defines that function */
     char name[OWN_NAME_SIZE], *path;
     uint64_t digest;
     char why[OWN_WHY_SIZE]; /* not empty: it could not be loaded */
@@ -62,18 +93,11 @@ struct own {
 void own_set_running(const struct own *own);
 const struct own *own_current(void);
 
-/* The text of include/lockstep_protocol.h, so that the program needs no development package. */
-extern const unsigned char own_header[];
-extern const size_t own_header_size;
-
 /* Writes "PATH: sentence" and returns false. */
 bool own_refuse(char *why, const char *path, const char *format, ...) __attribute__((format(printf, 3, 4)));
 
-/* Compiles, checks and opens the file. Returns the handle of dlopen(), or NULL. The bytes of the file, and of the
- * headers of its own that it includes, are mixed into `digest`. */
-void *own_compile(const char *path, uint64_t *digest, char *why);
-/* Looks at the symbols of `library`, which was made from `path`. */
-bool own_symbols_fit(const char *library, const char *path, char *why);
+/* Mixes the bytes of the file into the digest. */
+void own_mix_file(const char *path, uint64_t *digest);
 /* Fills in the tables from `own->code` and the text of LOCKSTEP_MESSAGE, which may be NULL. */
 bool own_declare(struct own *own, const char *fields, const char *path);
 /* These two fill in the rest of `own->protocol`, and `own->exhibit` but for its faults. */
@@ -128,8 +152,6 @@ void own_request_print(const struct own *own, const struct own_request *request,
 
 /* ---- calls of the file's code ---- */
 
-enum own_entry { OWN_START, OWN_MESSAGE, OWN_TIMER, OWN_REQUEST, OWN_PRINT, OWN_CHECK, OWN_CHECK_END };
-
 struct own_call {
     const struct own *own;
     enum own_entry entry;
@@ -150,17 +172,12 @@ struct own_call {
 
 /* Calls the file's function, if it has that one. False: `broken` has a sentence, with its tag. */
 bool own_call(struct own_call *call);
-/* Fills in `broken` with the tag, the function that runs, and what it did. */
-void own_blame(struct own_call *call, const char *tag, const char *deed);
-
-/* Sets up the signals, in case somebody else has taken them or this is a new process. */
-void own_guard_install(void);
-/* Runs the function. Returns NULL, or what it did that stopped it: "divided by zero". */
-const char *own_guard(void (*function)(void *context), void *context);
-/* Leaves the function that own_guard() runs, which then returns NULL. */
-_Noreturn void own_guard_leave(void);
-
-/* What assert() calls in the file's code, in place of the C library's __assert_fail(). */
-_Noreturn void lockstep_assert_failed(const char *condition, const char *file, unsigned line, const char *function);
+/* Fills in `broken` with the tag, the place, the function that runs, and what it did. The place is "FILE:LINE", or
+ * empty if it is unknown. */
+void own_blame(struct own_call *call, const char *tag, const char *place, const char *deed);
+/* The call under way, or NULL. */
+struct own_call *own_calling(void);
+/* Ends it with a violation. The sentence was made from that format, whose first word may be its tag. */
+_Noreturn void own_violate(const char *format, const char *sentence);
 
 #endif

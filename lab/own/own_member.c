@@ -13,11 +13,6 @@
 static const struct field stored_fields[] = {MESSAGE_FIELDS(own_stored, OWN_STORED_FIELDS)};
 static const struct message_type record_types[] = {MESSAGE_TYPE("STABLE", own_stored, stored_fields)};
 
-static size_t state_size(const struct own_member *self)
-{
-    return self->own->code->state_size;
-}
-
 void own_member_store(struct own_member *self, struct effects *out)
 {
     const struct own_stored record = {effects_copy(out, self->stable, self->stable_size)};
@@ -50,8 +45,8 @@ static void handle(struct own_member *self, struct own_call call, const struct e
     call.member = self;
     call.out = out;
     call.now_ns = event->now_ns;
-    if (own_call(&call) && memcmp(self->state + state_size(self), fence, sizeof fence) != 0)
-        own_blame(&call, "CRASH", "wrote behind the end of struct state; check its arrays, and .state_size");
+    if (own_call(&call) && memcmp(self->state + self->own->code->state_size, fence, sizeof fence) != 0)
+        own_blame(&call, "CRASH", "", "wrote behind the end of struct state; check its arrays, and .state_size");
     memcpy(self->broken, call.broken, sizeof self->broken);
 }
 
@@ -210,7 +205,7 @@ static void canonical(const void *state, struct canon *out)
         canon_position(out, at->after, self->stored);
     }
     canon_bytes(out, self->stable, self->stable_size);
-    canon_bytes(out, self->state, state_size(self));
+    canon_bytes(out, self->state, self->own->language->state_size(self->own, self->state));
 }
 
 /* ---- the table ---- */
@@ -241,7 +236,7 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
     self->spec = spec;
     random_seed(&self->random, seed);
     own_set_running(own);
-    own_guard_install();
+    own->language->prepare(self);
     return self;
 }
 

@@ -1,6 +1,7 @@
 /* Compiles a protocol's file to a shared library in a private folder, and opens that. No shell is involved. */
 #include <dlfcn.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <signal.h>
 #include <spawn.h>
@@ -9,8 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/hash.h"
-#include "lab/own/own_internal.h"
+#include "lab/own/c/own_c.h"
 
 extern char **environ;
 
@@ -21,13 +21,17 @@ static const char *const flags[] = {
     "-O1", /* finds uninitialised variables, and makes static tables that are never changed read-only */
     "-Wall", "-Wno-unused-function", "-Werror=implicit-function-declaration", "-Werror=incompatible-pointer-types",
     "-Werror=int-conversion", "-Werror=return-type", "-Werror=uninitialized",
-    "-fsanitize=bounds", "-fsanitize-undefined-trap-on-error", /* a wrong index stops it, without a runtime library */
+    "-fsanitize=bounds", "-Wl,--wrap=__ubsan_handle_out_of_bounds", /* own_c.c takes the place of its library */
+    "-gdwarf-4", "-fno-optimize-sibling-calls", "-fasynchronous-unwind-tables", /* to find the line of a crash */
     "-D__assert_fail=lockstep_assert_failed",
     "-fPIC", "-shared",
-    "-nostartfiles",  /* so every symbol of the library is the file's own */
+    "-nostdlib",      /* so every symbol of the library is the file's own */
     "-Wl,-Bsymbolic", /* its function send() is not the C library's */
 };
 enum { FLAG_COUNT = sizeof flags / sizeof flags[0] };
+
+/* A local variable that is never set then has the same absurd value in every run. gcc has this since version 12. */
+static const char fill_variables[] = "-ftrivial-auto-var-init=pattern";
 
 struct workshop {
     char folder[PATH_MAX], header[PATH_MAX + 32], library[PATH_MAX + 32];
@@ -108,8 +112,7 @@ static size_t compiler_words(char text[COMPILER_SIZE], const char **words)
     return count;
 }
 
-/* Returns 0 and the status of wait(), or an errno. All that it prints goes to standard error. */
-static int run(const char **words, int *status)
+int own_spawn(const char **words, int output, int errors, int *status)
 {
     posix_spawn_file_actions_t actions;
     pid_t process;
@@ -117,7 +120,10 @@ static int run(const char **words, int *status)
     if (error != 0)
         return error;
     fflush(NULL);
-    error = posix_spawn_file_actions_adddup2(&actions, STDERR_FILENO, STDOUT_FILENO);
+    const int targets[] = {[STDOUT_FILENO] = output, [STDERR_FILENO] = errors};
+    for (int stream = STDOUT_FILENO; stream <= STDERR_FILENO && error == 0; stream++)
+        error = targets[stream] < 0 ? posix_spawn_file_actions_addopen(&actions, stream, "/dev/null", O_WRONLY, 0)
+                                    : posix_spawn_file_actions_adddup2(&actions, targets[stream], stream);
     if (error == 0)
         error = posix_spawnp(&process, words[0], &actions, NULL, (char *const *)(uintptr_t)words, environ);
     posix_spawn_file_actions_destroy(&actions);
@@ -126,19 +132,30 @@ static int run(const char **words, int *status)
     return error;
 }
 
+/* `words` has the compiler's `count` words, and room behind them. */
+static bool knows_flag(const char **words, size_t count, const char *flag)
+{
+    const char *const trial[] = {flag, "-E", "-xc", "/dev/null", NULL};
+    int status = 0;
+    memcpy(words + count, trial, sizeof trial);
+    return own_spawn(words, -1, -1, &status) == 0 && status == 0;
+}
+
 static bool compile(const struct workshop *workshop, const char *path, char *why)
 {
     char compiler[COMPILER_SIZE], source[PATH_MAX + 2];
     const char *const files[] = {"-isystem", workshop->folder,  "-MMD", "-MT", "all", "-MF", workshop->sources,
-                                 "-o",       workshop->library, source, NULL};
-    const char *words[COMPILER_WORDS_MAX + FLAG_COUNT + sizeof files / sizeof files[0]];
+                                 "-o",       workshop->library, source, "-lc", "-lgcc", NULL};
+    const char *words[COMPILER_WORDS_MAX + 1 + FLAG_COUNT + sizeof files / sizeof files[0]];
     size_t count = compiler_words(compiler, words);
     if (count == 0)
         return own_refuse(why, path, "CC may have %d words and %d bytes", COMPILER_WORDS_MAX, COMPILER_SIZE - 1);
     snprintf(source, sizeof source, "%s%s", path[0] == '-' || path[0] == '@' ? "./" : "", path); /* is no option */
+    if (knows_flag(words, count, fill_variables))
+        words[count++] = fill_variables;
     memcpy(words + count, flags, sizeof flags);
     memcpy(words + count + FLAG_COUNT, files, sizeof files);
-    int status = 0, error = run(words, &status);
+    int status = 0, error = own_spawn(words, STDERR_FILENO, STDERR_FILENO, &status);
     if (error != 0)
         return own_refuse(why, path, "cannot run the C compiler '%.100s': %s; install gcc or clang, or name one in CC",
                           words[0], strerror(error));
@@ -168,30 +185,20 @@ static bool next_source(FILE *rule, char name[PATH_MAX])
     return length > 0;
 }
 
-static void mix_file(const char *path, uint64_t *digest)
-{
-    FILE *in = fopen(path, "r");
-    if (in == NULL)
-        return;
-    for (int byte; (byte = getc(in)) != EOF;)
-        *digest = hash_mix(*digest, (uint64_t)byte + 1);
-    fclose(in);
-}
-
 static void mix_sources(const struct workshop *workshop, const char *path, uint64_t *digest)
 {
     char name[PATH_MAX];
-    mix_file(path, digest); /* even if the compiler has made no list */
+    own_mix_file(path, digest); /* even if the compiler has made no list */
     FILE *rule = fopen(workshop->sources, "r");
     if (rule == NULL)
         return;
     for (int place = 0; next_source(rule, name); place++)
         if (place >= 2) /* behind the rule's target and the file itself */
-            mix_file(name, digest);
+            own_mix_file(name, digest);
     fclose(rule);
 }
 
-void *own_compile(const char *path, uint64_t *digest, char *why)
+void *own_compile(const char *path, uint64_t *digest, int *file, char *why)
 {
     struct workshop workshop;
     void *library = NULL;
@@ -202,6 +209,7 @@ void *own_compile(const char *path, uint64_t *digest, char *why)
     if (write_header(&workshop, path, why) && compile(&workshop, path, why) &&
         own_symbols_fit(workshop.library, path, why)) {
         mix_sources(&workshop, path, digest);
+        *file = open(workshop.library, O_RDONLY | O_CLOEXEC);
         library = dlopen(workshop.library, RTLD_NOW | RTLD_LOCAL);
         if (library == NULL)
             own_refuse(why, path, "cannot load it: %.160s; if programs may not run in that folder, set TMPDIR",

@@ -4,7 +4,7 @@
 #include <signal.h>
 #include <sys/time.h>
 
-#include "lab/own/own_internal.h"
+#include "lab/own/c/own_c.h"
 
 /* Ticks count processor time, so a busy machine does not matter. */
 enum { TICK_US = 50000, TICKS_MAX = 5, SIGNAL_STACK_SIZE = 256 << 10, LEFT = -1 };
@@ -16,8 +16,8 @@ static const struct {
     {SIGSEGV, "used an invalid pointer, or recursed without end"},
     {SIGBUS, "used an invalid pointer"},
     {SIGFPE, "divided by zero"},
-    {SIGILL, "used an array index that is out of bounds, or did something else that C does not define"},
-    {SIGTRAP, "used an array index that is out of bounds, or did something else that C does not define"},
+    {SIGILL, "did something that C does not define"},
+    {SIGTRAP, "did something that C does not define"},
     {SIGABRT, "aborted"},
     {SIGPROF, "did not return within 0.2 s; look for an endless loop"},
 };
@@ -26,6 +26,7 @@ enum { SIGNAL_COUNT = sizeof signals / sizeof signals[0] };
 static struct sigaction former[SIGNAL_COUNT];
 static sigjmp_buf escape;
 static volatile sig_atomic_t guarding, ticks, stopped_by;
+static struct own_frames *stopped_at;
 
 static void on_signal(int number, siginfo_t *info, void *context)
 {
@@ -36,7 +37,11 @@ static void on_signal(int number, siginfo_t *info, void *context)
     if (number == SIGPROF && (!guarding || ++ticks < TICKS_MAX))
         return;
     if (guarding) {
-        stopped_by = place;
+        bool first = stopped_by == LEFT; /* a damaged stack faults again when it is walked */
+        if (first)
+            stopped_by = place;
+        if (first && number != SIGPROF) /* where a tick finds a loop differs from run to run */
+            own_frames_take(stopped_at);
         siglongjmp(escape, 1);
     }
     sigaction(number, &former[place], NULL); /* a fault of the processor comes again by itself */
@@ -62,8 +67,10 @@ void own_guard_install(void)
     setitimer(ITIMER_PROF, &(struct itimerval){.it_interval = tick, .it_value = tick}, NULL);
 }
 
-const char *own_guard(void (*function)(void *context), void *context)
+const char *own_guard(void (*function)(void *context), void *context, struct own_frames *frames)
 {
+    frames->count = 0;
+    stopped_at = frames;
     ticks = 0;
     stopped_by = LEFT;
     if (sigsetjmp(escape, 0) == 0) {

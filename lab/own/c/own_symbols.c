@@ -10,14 +10,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lab/own/own_internal.h"
+#include "lab/own/c/own_c.h"
 
 /* Lists have a blank before and after each name. Output is allowed, because it cannot change a run. */
 static const char allowed[] =
     " memcpy memmove memset memcmp memchr bcmp strlen strnlen strcmp strncmp strcpy stpcpy strncpy strcat strncat"
     " strchr strrchr strstr strspn strcspn strpbrk abs labs llabs atoi strtol qsort bsearch snprintf sprintf vsnprintf"
     " printf fprintf puts fputs putchar putc fputc fwrite fflush stdout stderr abort"
-    " __stack_chk_fail __stack_chk_guard ";
+    " __stack_chk_fail __stack_chk_guard __wrap___ubsan_handle_out_of_bounds ";
 
 static const struct {
     const char *names, *advice;
