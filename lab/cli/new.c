@@ -142,8 +142,7 @@ static int new_exercise(const char *name, bool lua)
     if (strchr(name, '/') != NULL || !bundled(name, ".lua", scenario) || words_end_with(scenario, OWN_LUA_ENDING))
         subcommand_refuse(&cli_new, "there is no exercise '%.100s'; `lockstep new exercise` lists them", name);
     if (!bundled(name, lua ? OWN_LUA_ENDING : ".c", skeleton))
-        subcommand_refuse(&cli_new, "the exercise '%.100s' is not there in %s", name,
-                          lua ? "Lua" : "C; try --lua");
+        subcommand_refuse(&cli_new, "the exercise '%.100s' is not there in %s", name, lua ? "Lua" : "C; try --lua");
     const char *code = strrchr(skeleton, '/') + 1, *script = strrchr(scenario, '/') + 1;
     if (!copy(skeleton, code))
         return CLI_FAILED;

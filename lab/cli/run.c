@@ -11,6 +11,7 @@
 #include "lab/cli/picture_options.h"
 #include "lab/cli/scenario_draw.h"
 #include "lab/cli/scenario_folder.h"
+#include "lab/own/own.h"
 #include "tools/words.h"
 #include "lab/scenario/scenario.h"
 
@@ -111,6 +112,9 @@ static void read_arguments(struct arguments *arguments, int argc, char **argv)
         subcommand_refuse(&cli_run, "at most %d files at a time; one too many is '%s'", FILES_MAX, argv[1 + FILES_MAX]);
     for (int i = 0; i < count; i++)
         arguments->files[arguments->file_count++] = find_file(argv[1 + i]);
+    if (count == 1 && words_end_with(argv[1], OWN_LUA_ENDING))
+        subcommand_refuse(&cli_run, "%s is a protocol, which `lockstep sim` takes; its scenario is %.*s.lua", argv[1],
+                          (int)(strlen(argv[1]) - strlen(OWN_LUA_ENDING)), argv[1]);
     if (arguments->all && count > 0)
         subcommand_refuse(&cli_run, "--all runs every scenario; it goes without '%s'", argv[1]);
     if (arguments->all)

@@ -26,8 +26,8 @@ enum { OWN_WHY_SIZE = 400 };
  * NAME.protocol.lua, of which exactly one must be there. */
 bool own_is_file(const char *name);
 
-/* The protocol in that file, which lives as long as the process. Its name is the file's, with its ending, so it is never
- * that of a built-in one. NULL: `why` has a sentence, and what the compiler said is on standard error. */
+/* The protocol in that file, which lives as long as the process. Its name is the file's, with its ending, so it is
+ * never that of a built-in one. NULL: `why` has a sentence, and what the compiler said is on standard error. */
 const struct protocol *own_load(const char *path, char why[OWN_WHY_SIZE]);
 
 /* The exhibit of the loaded protocol of that name, or NULL. If several files have the name, the one that own_load()

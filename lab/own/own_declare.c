@@ -205,7 +205,7 @@ static bool handlers_fit(struct own *own, const char *path)
     const char *lacks = own->protocol.messages.count > 0 && !own->has[OWN_MESSAGE] ? "message"
                         : own->timers[0].name != NULL && !own->has[OWN_TIMER]      ? "timer"
                         : own->command_count > 0 && !own->has[OWN_REQUEST]         ? "request"
-                                                                                     : NULL;
+                                                                                   : NULL;
     return lacks == NULL || own_refuse(own->why, path, "its protocol has .%ss, but no .on_%s", lacks, lacks);
 }
 

@@ -79,7 +79,9 @@ static bool load(struct stage *stage)
 static void no_group(struct stage *stage)
 {
     char sentence[500];
-    snprintf(sentence, sizeof sentence, "%s: the script sets up no group: group { protocol = \"raft\", nodes = 3 }",
+    snprintf(sentence, sizeof sentence,
+             "%s: the script sets up no group: group { protocol = \"raft\", nodes = 3 }; a protocol in Lua is for "
+             "`lockstep sim`",
              stage->options->path);
     stage_error(stage, sentence);
 }

@@ -69,8 +69,8 @@ static void describe(const struct own_lua *lua, int status, struct failure *out)
     out->line = lua->line > 0 ? lua->line : info.currentline > 0 ? info.currentline : 0;
     out->tag = lua->tag != NULL ? lua->tag : is_in_assert(thread) ? "ASSERT" : "CRASH";
     if (status == LUA_ERRMEM)
-        snprintf(out->deed, sizeof out->deed, "needed more than %d MiB of memory; look for an endless loop or recursion",
-                 OWN_LUA_MEMORY_MIB);
+        snprintf(out->deed, sizeof out->deed,
+                 "needed more than %d MiB of memory; look for an endless loop or recursion", OWN_LUA_MEMORY_MIB);
     else if (lua->tag != NULL)
         snprintf(out->deed, sizeof out->deed, "%s", error);
     else if (lua->sandbox.steps_left == 0)
@@ -93,8 +93,9 @@ static void *allocate(void *context, void *block, size_t old_size, size_t new_si
 {
     struct scenario_lua *sandbox = context;
     const struct own_lua *lua = sandbox->context;
-    if (block == NULL && old_size == LUA_TSTRING && new_size > LONG_STRING_SIZE)
-        sandbox->steps_left -= new_size / BYTES_A_STEP < sandbox->steps_left ? new_size / BYTES_A_STEP : 0;
+    uint64_t steps = new_size / BYTES_A_STEP;
+    if (block == NULL && old_size == LUA_TSTRING && new_size > LONG_STRING_SIZE && sandbox->steps_left > 0)
+        sandbox->steps_left = steps < sandbox->steps_left ? sandbox->steps_left - steps : 1; /* the hook ends it */
     return lua->allocate(context, block, old_size, new_size);
 }
 
@@ -144,8 +145,8 @@ static bool resume(struct own_lua *lua, int arguments, int events, struct failur
     if (status == LUA_OK)
         return true;
     describe(lua, status, failure);
-    lua_resetthread(lua->thread);
     renew_thread(lua);
+    lua_gc(lua->thread, LUA_GCCOLLECT); /* what it has left must not count against the next call */
     return false;
 }
 
@@ -211,9 +212,11 @@ static int find_change(struct own_lua *lua, struct failure *failure)
     (void)resume(lua, 0, LUA_MASKLINE | LUA_MASKRET, failure);
     lua->repeating = false;
     const char *name = own_lua_changed(lua->thread, true);
-    snprintf(failure->deed, sizeof failure->deed,
-             "changed the variable '%.30s', which is defined outside the handlers, so all nodes would share it; keep it "
-             "in self", name != NULL ? name : "");
+    snprintf(
+        failure->deed, sizeof failure->deed,
+        "changed the variable '%.30s', which is defined outside the handlers, so all nodes would share it; keep it "
+        "in self",
+        name != NULL ? name : "");
     failure->tag = "MISUSE";
     return lua->line;
 }

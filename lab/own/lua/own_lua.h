@@ -35,7 +35,7 @@ struct own_lua_field {
 struct own_lua {
     struct scenario_lua sandbox; /* its context is this */
     struct own *own;
-    lua_State *thread; /* in which the file's code runs; an error leaves its stack there to be read */
+    lua_State *thread;  /* in which the file's code runs; an error leaves its stack there to be read */
     lua_Alloc allocate; /* the sandbox's */
 
     struct lockstep_protocol code;

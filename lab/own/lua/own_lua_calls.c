@@ -32,7 +32,7 @@ static int integer_at(lua_State *state, int index, const char *what)
         return (int)integer;
     const char *advice = whole                   ? " of 32 bits"
                          : type == LUA_TNUMBER   ? "; // divides without a fraction"
-                         : type == LUA_TFUNCTION ? "; is a () missing?"
+                         : type == LUA_TFUNCTION ? "; add () to call it"
                          : type == LUA_TBOOLEAN && strcmp(called(state), "send") == 0
                              ? "; in .messages, a boolean field ends with ?"
                              : "";
@@ -54,7 +54,8 @@ static int name_at(lua_State *state, int index, const char *const *list, int cou
     for (int i = 0; name != NULL && i < count && list[i] != NULL; i++)
         if (strcspn(list[i], " ") == size && memcmp(list[i], name, size) == 0)
             return i;
-    own_lua_misuse(state, "gave lockstep.%s() %.40s, which is no name in .%s", called(state), shown(state, index), what);
+    own_lua_misuse(state, "gave lockstep.%s() %.40s, which is no name in .%s", called(state), shown(state, index),
+                   what);
 }
 
 static int timer_at(lua_State *state, int index)
@@ -146,7 +147,8 @@ static void take_array(lua_State *state, const struct own_lua_field *field, int 
     if (fits) {
         own_lua_thaw(state, -1);
         for (lua_pushnil(state); lua_next(state, -2) != 0; lua_pop(state, 1))
-            fits &= lua_isinteger(state, -2) && lua_tointeger(state, -2) >= 1 && lua_tointeger(state, -2) <= field->length;
+            fits &= lua_isinteger(state, -2) && lua_tointeger(state, -2) >= 1 &&
+                    lua_tointeger(state, -2) <= field->length;
     }
     if (!fits)
         own_lua_misuse(state, "must give lockstep.send() a table with keys from 1 to %d as %s", field->length,

@@ -9,16 +9,18 @@ static void check_keys(lua_State *state, int table)
 {
     static const char known[] = " state messages requests timers rules faults dead falls_silent on_start on_message "
                                 "on_timer on_request print check check_end ";
+    const char *stray = NULL; /* the first in the alphabet, since the table is in no fixed order */
     for (lua_pushnil(state); lua_next(state, table) != 0; lua_settop(state, table + 1)) {
-        lua_Debug info;
-        const char *name = luaL_tolstring(state, table + 1, NULL);
-        if (strstr(known, lua_pushfstring(state, " %s ", name)) != NULL)
-            continue;
-        lua_pushvalue(state, table + 2);
-        if (lua_isfunction(state, -1) && lua_getinfo(state, ">S", &info) != 0)
-            own_lua_of(state)->line = info.linedefined;
-        own_lua_misuse(state, "has '%.30s' in its protocol, which may have only:%.*s", name, (int)sizeof known - 2, known);
+        const char *name = lua_type(state, -2) == LUA_TSTRING ? lua_tostring(state, -2) : "[]";
+        if (strstr(known, lua_pushfstring(state, " %s ", name)) == NULL && (stray == NULL || strcmp(name, stray) < 0))
+            stray = name;
     }
+    if (stray == NULL)
+        return;
+    lua_Debug info;
+    if (lua_getfield(state, table, stray) == LUA_TFUNCTION && lua_getinfo(state, ">S", &info) != 0)
+        own_lua_of(state)->line = info.linedefined;
+    own_lua_misuse(state, "has '%.30s' in its protocol, which may have only:%.*s", stray, (int)sizeof known - 2, known);
 }
 
 /* Pushes the field, and says whether it is there. */
@@ -102,8 +104,10 @@ static void take_message(lua_State *state, int number)
         bool read = read_field(&rest, &field);
         uint32_t bit = read ? UINT32_C(1) << add_field(state, field) : 0;
         if (!read || (lua->carried[number] & bit) != 0)
-            own_lua_misuse(state, "has \"%.60s\" in .messages; name each field once, and none `type`, as in "
-                                  "\"VOTE round yes? clock[4]\"", given);
+            own_lua_misuse(state,
+                           "has \"%.60s\" in .messages; name each field once, and none `type`, as in "
+                           "\"VOTE round yes? clock[4]\"",
+                           given);
         lua->carried[number] |= bit;
         text_add(&text, " ");
         text_add(&text, field.name);

@@ -14,8 +14,10 @@ static int refuse_assignment(lua_State *state)
 {
     lua_pushglobaltable(state);
     if (lua_rawequal(state, 1, -1))
-        own_lua_misuse(state, "assigned to the global variable '%.30s', which all nodes would share; keep it in self, "
-                              "or declare it with `local` in the function", luaL_tolstring(state, 2, NULL));
+        own_lua_misuse(state,
+                       "assigned to the global variable '%.30s', which all nodes would share; keep it in self, "
+                       "or declare it with `local` in the function",
+                       luaL_tolstring(state, 2, NULL));
     own_lua_misuse(state, "changed a table that is defined outside the handlers, which all nodes would share; keep it "
                           "in self");
 }

@@ -13,7 +13,7 @@ enum { TAG_FALSE, TAG_TRUE, TAG_INTEGER, TAG_FLOAT, TAG_STRING, TAG_TABLE, TAG_A
 enum { HEAD_SIZE = 3, SHARES_AT = 2, DEPTH_MAX = 32, ITEMS_MAX = LOCKSTEP_STATE_MAX / 2 };
 
 struct key {
-    const char *text; /* NULL: it is a number */
+    const char *text;   /* NULL: it is a number */
     lua_Integer number; /* or the text's size */
 };
 
@@ -30,7 +30,7 @@ struct packer {
 
 static _Noreturn void too_large(const struct packer *packer)
 {
-    own_lua_misuse(packer->state, "has made %s too large: it may take %zu bytes; does a table grow for ever?",
+    own_lua_misuse(packer->state, "has made %s too large: it may take %zu bytes; look for a table that keeps growing",
                    packer->what, packer->capacity);
 }
 
@@ -176,7 +176,9 @@ static void put_value(struct packer *packer, int depth, const char *name)
         put_table(packer, depth, name);
     } else {
         own_lua_misuse(state, "has %s%s%.30s%s in %s, which may hold numbers, strings, booleans and tables",
-                       type == LUA_TNUMBER ? "NaN" : type == LUA_TNIL ? "nil" : "a function",
+                       type == LUA_TNUMBER ? "NaN"
+                       : type == LUA_TNIL  ? "nil"
+                                           : "a function",
                        name != NULL ? " under '" : "", name != NULL ? name : "", name != NULL ? "'" : "", packer->what);
     }
     lua_pop(state, 1);
