@@ -171,7 +171,7 @@ static int new_main(int argc, char **argv)
 
 static const struct option options[] = {
     {"lua", 0, OPTION_ON, NULL, OPTION_AT(struct arguments, lua),
-     .help = "write the protocol in Lua, which needs no compiler: as NAME.lua, or for an exercise as NAME.protocol.lua"},
+     .help = "use Lua, which needs no compiler, and write NAME.lua, or for an exercise NAME.protocol.lua"},
     {0}};
 
 const struct subcommand cli_new = {

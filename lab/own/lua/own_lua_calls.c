@@ -288,7 +288,8 @@ static int call_decide(lua_State *state)
 
 static int call_broken(lua_State *state)
 {
-    lua_pushboolean(state, lockstep_broken(name_at(state, 1, own_lua_of(state)->code.rules, OWN_COUNT(rules), "rules")));
+    int rule = name_at(state, 1, own_lua_of(state)->code.rules, OWN_COUNT(rules), "rules");
+    lua_pushboolean(state, lockstep_broken(rule));
     return 1;
 }
 
