@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # test: long alone
-"""The limits of docs/using/dns.md that take many keys, queries or seconds to reach. dns_test.py has the others."""
+"""The DNS limits of docs/reference/ports.md that take many keys, queries or seconds. dns_test.py has the others."""
 
 import json
 import socket

@@ -6,7 +6,7 @@
  *     name_register.c  register
  *     name_check.c     its health check
  *
- * The layout of keys and values is described in docs/using/dns.md. */
+ * The layout of keys and values is described in docs/reference/ports.md. */
 #ifndef LOCKSTEP_CLI_NAME_NAME_H
 #define LOCKSTEP_CLI_NAME_NAME_H
 
