@@ -15,7 +15,7 @@
 #include "service/names/names_request.h"
 
 enum { FILLER_BYTES = 48 << 10, OTHER_BYTES = 12 << 10, ITEMS_EARLY = 2, ITEMS_IN_ALL = 8 };
-enum { THINK_MS = 60, THINK_WHEN_FULL_MS = 500, NAME_SIZE = 24 };
+enum { THINK_MS = 60, THINK_WHEN_FULL_MS = 500, NAME_SIZE = 24, PENDING_MAX = 4 };
 enum { REPLICA_FACTOR = 4 }; /* a replica holds the shards of all nodes */
 
 enum user { KEYS, NAMES, BROKER, USERS };
@@ -27,6 +27,7 @@ static struct {
     uint32_t items[USERS]; /* that it has taken; they are numbered from 0 */
     enum { FILLS, IS_FULL, EMPTIES, IS_EMPTY } phase;
     uint32_t filled; /* the filler's items at the last moment */
+    uint32_t puts;   /* each has a key of its own if the name service is the filler, since few may get through */
     bool was_full;
     struct line *line; /* that waits for a reply, or NULL */
     bool counts;       /* that reply is the number of the keys */
@@ -135,7 +136,7 @@ static void write_names(struct world *world, struct node *node, uint32_t group)
     if (!(deletes || adds || rewrites) || !node_request_room(node, group, false))
         return;
     char key[NAME_SIZE];
-    snprintf(key, sizeof key, "kept/%u", adds ? run.items[NAMES] : 0);
+    snprintf(key, sizeof key, "kept/%u", run.filler == NAMES ? run.puts++ : adds ? run.items[NAMES] : 0);
     const struct names_put put = {.key = span_string(key), .value = span_of(zeros, bytes_of(NAMES))};
     const struct names_delete all = {.key = span_string("kept/"), .end = span_string("kept0")};
     struct buffer *out = node_request_begin(node, group, false);
@@ -175,6 +176,13 @@ static struct process *draw_host(struct world *world, enum user user, uint32_t *
     return *group != 0 ? draw_member(world, *group) : NULL;
 }
 
+/* Distant nodes commit about one large item in a round trip. More would only wait, and keep all else waiting. */
+static bool is_swamped(const struct world *world, const struct node *node, uint32_t group)
+{
+    struct node_group_status status;
+    return world->healed && node_group_status(node, group, &status) && status.pending_updates >= PENDING_MAX;
+}
+
 static void use(struct world *world, enum user user)
 {
     uint32_t group;
@@ -188,7 +196,8 @@ static void use(struct world *world, enum user user)
     run.items[user] = items > run.items[user] ? items : run.items[user];
     if (shares.refuses)
         note_refusal(world, user);
-    (user == NAMES ? write_names : write_broker)(world, process->node, group);
+    if (!is_swamped(world, process->node, group))
+        (user == NAMES ? write_names : write_broker)(world, process->node, group);
 }
 
 /* ---- the run ---- */
