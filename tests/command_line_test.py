@@ -64,7 +64,21 @@ def in_zsh(lines):
     return [sorted(set(offered.split())) for offered in re.findall(r"<<(.*?)>>", said)]
 
 
+def the_usual_options_come_first():
+    text = output(PROGRAM, "help", "server")
+    usual, others = (re.findall(r"^  --([\w-]+)", part, re.M)
+                     for part in text.split("\nThe usual options:\n")[1].split("\nThe other options:\n"))
+    assert 15 <= len(usual) <= 25 and {"data", "peers", "memory-limit", "etcd-port"} <= set(usual), usual
+    assert {"heartbeat", "mqtt-origins"} <= set(others), others
+    offered = [word[2:] for word in in_bash("server --") if word != "--help"]
+    assert sorted(usual + others) == sorted(offered), "each option is listed once"
+    with open(f"{SOURCE}/docs/man/lockstep.1", encoding="utf-8") as file:
+        page = file.read().replace("\\-", "-")
+    assert [name for name in usual + others if f".TP\n\\fB--{name}\\fR" not in page] == []
+
+
 def main():
+    the_usual_options_come_first()
     for shell in ("zsh", "fish"):
         if not shutil.which(shell):
             print(f"skipped: completion in {shell}, which is not installed")

@@ -29,7 +29,7 @@ def options(text: str) -> list[list[str]]:
             found.append([label, words.strip()])
         elif found and re.match(r" {9}", line):
             found[-1][1] = (found[-1][1] + " " + line.strip()).strip()
-        elif found:
+        elif found and line not in ("", "The other options:"):
             break
     return found
 

@@ -97,7 +97,7 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
      .help = "authenticate PBFT's messages with signatures instead of MACs; it must be the same on every node"},
     {"gateways", 0, OPTION_LIST, "101,102,...", AT(clients), .also = "clients", .only = "server",
      .help = "the ids of the gateways that the node knows from the start; under PBFT each needs its file node-N among "
-             "the keys. GROUP.ENROL adds others later"},
+             "the keys. The usual way is GROUP.ENROL, which needs no restart"},
     {"override-joined", 0, OPTION_YES_NO, "yes|no", AT(overrides_joined), .only = "server",
      .help = "make a node that has joined use only its own --signatures and --gateways, as a founder does. Otherwise "
              "it keeps the values that it got from the cluster, and its --gateways adds to them"},
@@ -133,8 +133,9 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
     {"tls-port", 0, OPTION_TEXT, "PORT", AT(tls[TLS_PORT]),
      .help = "the port for clients with TLS, on the host of --listen (default: none)"},
     {"port", 0, OPTION_TEXT, "PORT", AT(tls[TLS_PLAIN_PORT]),
-     .help = "with 0, close the unencrypted port of --listen; --tls-port may then use its number. This option has no "
-             "environment variable"},
+     .help = "with 0, close the unencrypted port of --listen; --tls-port may then use its number. Another number "
+             "replaces the port of --listen, which is the usual way to choose it. This option has no environment "
+             "variable"},
     {"cluster-announce-tls-port", 0, OPTION_TEXT, "PORT", AT(tls[TLS_ANNOUNCED_PORT]),
      .help = "the port at which clients on other machines reach --tls-port, if that is another number"},
     {"tls-cert-file", 0, OPTION_TEXT, "FILE", AT(tls[TLS_CERT_FILE]),
@@ -168,7 +169,7 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
      .help = "choose the cipher by this node's order of preference instead of the client's (default: no)"},
     {"aclfile", 0, OPTION_TEXT, "FILE", AT(acl_file),
      .help = "a file of lines `user NAME RULE ...`, which become the users of a cluster that has none yet; ACL LOAD "
-             "and ACL SAVE use it too"},
+             "and ACL SAVE use it too. The usual way to make users is ACL SETUSER"},
     {"acl-overwrite", 0, OPTION_YES_NO, "yes|no", AT(acl_overwrite),
      .help = "replace the cluster's users at this start with those of --aclfile or of the `user` lines in --config; "
              "this is the way back in if no password is known"},
@@ -202,7 +203,8 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
              "same one. With `silence`, a leader suspects the followers that do not answer it"},
     {"segment-size", 0, OPTION_BYTES, "SIZE", AT(segment_bytes), MIB, 4 * GIB,
      .help = "the largest size of a file of the log; files are smaller if a sixteenth of --log-size, or a 64th of "
-             "the memory limit, is less. The memory limit never makes them smaller than a 128th of --log-size"},
+             "the memory limit, is less. The memory limit never makes them smaller than a 128th of --log-size, which is "
+             "the usual way to size the log"},
     {"log-size", 0, OPTION_BYTES, "SIZE", AT(log_bytes), 0, 1024 * GIB, .only = "server",
      .help = "the disk space for the log, at least 16mb; the log grows beyond it if the data is larger. 0 means 256mb, "
              "or a quarter of the disk if that is less"},
@@ -216,7 +218,7 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
      .help = "the largest size of one argument of a command"},
     {"maxmemory", 0, OPTION_BYTES, "SIZE", AT(memory_bytes_max), 0, FRONT_MAXMEMORY_MAX, .only = "server",
      .help = "the size of a node's data beyond which keys are evicted, or writes are refused with OOM; with 0, only "
-             "--memory-limit applies. It is a setting of the cluster, like --maxmemory-policy"},
+             "--memory-limit applies, which is the usual way to limit a node. It is a setting of the cluster, like --maxmemory-policy"},
     {"memory-limit", 0, OPTION_BYTES, "SIZE", AT(memory_limit), 0, 65536 * GIB,
      .help = "the memory that the whole process may use, at least 64mb; half of it is for data, "
              "rising to three quarters from 4gb up. Below 256mb it may be exceeded under load. 0 means the limit of "

@@ -7,8 +7,18 @@ static int server(int argc, char **argv)
     return serve(&cli_server, argc, argv);
 }
 
+/* clang-format off */
+static const char *const usual[] = {
+    "config", "data", "listen", "advertise",
+    "id", "peers", "init", "join", "zone",
+    "client-mode", "http-port", "etcd-port", "mqtt-port", "dns-port",
+    "memory-limit", "maxmemory", "maxmemory-policy", "threads",
+    "protected-mode", "requirepass", "tls-port", "tls-cluster", "tls-cert-file", "tls-key-file", "tls-ca-cert-file",
+    NULL};
+/* clang-format on */
+
 const struct subcommand cli_server = {
-    "server", "run one node of a cluster", server, .options = config_options,
+    "server", "run one node of a cluster", server, .options = config_options, .usual = usual,
     .about =
         "Runs one node. A cluster of one:\n"
         "  lockstep server --data /var/lib/lockstep\n"

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/panic.h"
 #include "tools/cli.h"
 #include "protocol/registry.h"
 
@@ -164,9 +165,29 @@ static void text_print(const char *text, int at, int column)
     putchar('\n');
 }
 
-static void help_print(const struct subcommand *command, const void *into)
+static void option_help_print(const struct option *option, const void *into, int column)
 {
     char label[LABEL_SIZE], value[512], text[2048];
+    option_print(into, option, value, sizeof value);
+    bool shown = !stands_alone(option) && value[0] != '\0' && strstr(option->help, "(default: ") == NULL;
+    snprintf(text, sizeof text, "%s%s%s%s%s%s", option->help, shown ? " (default: " : "", shown ? value : "",
+             shown ? ")" : "", option->also != NULL ? "; also --" : "", option->also != NULL ? option->also : "");
+    label_print(option, label);
+    int at = printf("  %s", label);
+    text_print(text, at + 2 > column ? printf("\n") - 1 : at, column);
+}
+
+static bool is_usual(const struct subcommand *command, const struct option *option)
+{
+    for (const char *const *name = command->usual; name != NULL && *name != NULL; name++)
+        if (is_name(option->name, *name, strlen(*name)))
+            return true;
+    return false;
+}
+
+static void help_print(const struct subcommand *command, const void *into)
+{
+    char label[LABEL_SIZE];
     printf("usage: lockstep %s%s%s%s\n\n%s\n", command->name, command->argument != NULL ? " " : "",
            command->argument != NULL ? command->argument : "", is_end(command->options) ? "" : " [OPTION]...",
            command->about);
@@ -175,19 +196,20 @@ static void help_print(const struct subcommand *command, const void *into)
         int width = label_print(option, label) + 4;
         column = subcommand_takes(command, option) && width > column && width <= COLUMN_MAX ? width : column;
     }
-    for (const struct option *option = command->options; !is_end(option); option++) {
-        if (!subcommand_takes(command, option))
-            continue;
-        if (option == command->options)
-            putchar('\n');
-        option_print(into, option, value, sizeof value);
-        bool shown = !stands_alone(option) && value[0] != '\0' && strstr(option->help, "(default: ") == NULL;
-        snprintf(text, sizeof text, "%s%s%s%s%s%s", option->help, shown ? " (default: " : "", shown ? value : "",
-                 shown ? ")" : "", option->also != NULL ? "; also --" : "", option->also != NULL ? option->also : "");
-        label_print(option, label);
-        int at = printf("  %s", label);
-        text_print(text, at + 2 > column ? printf("\n") - 1 : at, column);
+    if (command->usual != NULL) {
+        printf("\nThe usual options:\n");
+        for (const char *const *name = command->usual; *name != NULL; name++) {
+            const struct option *option = subcommand_option(command, *name, strlen(*name));
+            invariant(option != NULL, "a usual option is in the subcommand's table");
+            option_help_print(option, into, column);
+        }
+        printf("\nThe other options:\n");
+    } else if (!is_end(command->options)) {
+        putchar('\n');
     }
+    for (const struct option *option = command->options; !is_end(option); option++)
+        if (subcommand_takes(command, option) && !is_usual(command, option))
+            option_help_print(option, into, column);
     if (command->more != NULL)
         command->more();
 }

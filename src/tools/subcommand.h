@@ -24,6 +24,7 @@ struct subcommand {
     const char *argument;              /* what it takes beside options: "PROTOCOL", "FILE..."; NULL: nothing */
     const char *about;
     const struct option *options; /* up to one without name and letter */
+    const char *const *usual;     /* the names of those that --help shows first, up to NULL; may be NULL */
     void (*more)(void);           /* prints what --help ends with; may be NULL */
     void (*seen)(void *into, const struct option *option, const char *value); /* is told of each that was read, or
                                                                                  NULL */

@@ -144,7 +144,7 @@ static struct roster_told tell(struct real_host *host, const struct group_spec *
         if (before.flags != SEAT_FOLLOWS && node_is_replica(host->node, host->options.id))
             report(&host->report, REPORT_NOTICE, "node %u is a replica, and has no vote", host->options.id);
         else if (before.flags != SEAT_FOLLOWS)
-            report(&host->report, REPORT_NOTICE, "node %u is a follower of group default, and has no vote there",
+            report(&host->report, REPORT_NOTICE, "node %u is a learner of group default, and has no vote there",
                    host->options.id);
     }
     if (now.instance != before.instance)

@@ -119,5 +119,5 @@ const struct subcommand cli_backup = {
              "  check    executes FILE, or standard input for -, without a cluster, and lists the times that it has\n"
              "  repair   computes the lost and damaged pieces of a backup from the others; it needs no key\n"
              "  key      writes a new key for --key-file to FILE\n"
-             "  restore  is `lockstep restore`\n"
+             "  restore  does the same as `lockstep restore`, which is the usual way\n"
              "Several FILEs are the pieces of one backup. A directory in place of each holds a series of backups."};

@@ -458,7 +458,7 @@ static bool change(struct pursuit *pursuit, const struct wish *wish)
     member_table_print_shortfall(census_group(&pursuit->census, 0));
     for (uint32_t i = 0; all_groups && wish->verb == ADD && i < wish->count; i++)
         if (census_is_follower(&pursuit->census, wish->named[i]))
-            printf("node %u is a follower, so it was added to no group; --group NAME adds it to one\n", wish->named[i]);
+            printf("node %u has no vote in default, so it was added to no group; --group NAME adds it to one\n", wish->named[i]);
     return true;
 }
 
@@ -517,7 +517,7 @@ const struct subcommand cli_member = {
         "\n"
         "  list                shows nodes, groups and plans\n"
         "  add NODE...         makes them members of `default`, and of each group on all nodes, except shards;\n"
-        "                      a follower of `default` needs --group\n"
+        "                      a node that is to stay without a vote in `default` needs --group\n"
         "  remove NODE...      drains them and takes them out of all groups; each ends when its clients have gone\n"
         "  replace OLD NEW...  gives each NEW the place of its OLD in all groups, and removes that, dead or alive\n"
         "  cancel              gives up the plans that are under way\n"
