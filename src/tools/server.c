@@ -18,7 +18,11 @@ static const char *const usual[] = {
 /* clang-format on */
 
 const struct subcommand cli_server = {
-    "server", "run one node of a cluster", server, .options = config_options, .usual = usual,
+    "server",
+    "run one node of a cluster",
+    server,
+    .options = config_options,
+    .usual = usual,
     .about =
         "Runs one node. A cluster of one:\n"
         "  lockstep server --data /var/lib/lockstep\n"

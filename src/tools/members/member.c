@@ -458,7 +458,8 @@ static bool change(struct pursuit *pursuit, const struct wish *wish)
     member_table_print_shortfall(census_group(&pursuit->census, 0));
     for (uint32_t i = 0; all_groups && wish->verb == ADD && i < wish->count; i++)
         if (census_is_follower(&pursuit->census, wish->named[i]))
-            printf("node %u has no vote in default, so it was added to no group; --group NAME adds it to one\n", wish->named[i]);
+            printf("node %u has no vote in default, so it was added to no group; --group NAME adds it to one\n",
+                   wish->named[i]);
     return true;
 }
 
