@@ -264,7 +264,9 @@ def a_sharded_node_grows(cluster):
     cluster.do("member", "add", 2)
     cluster.expect([1, 2, 3], 1, "side")
     follower, = cluster.join()
-    until("it follows", lambda: "follower" in cluster.do("member", "list"))
+    until("it follows", lambda: any(node["standing"] == "follower" for node in cluster.listed()["nodes"]))
+    table = cluster.do("member", "list")
+    assert "learner" in table and "follower" not in table, table
     assert "added to no group" in cluster.do("member", "add", follower)
 
 

@@ -92,9 +92,16 @@ function memberFigures(member) {
   return [element("div", { className: "trends" }, commands, writes), element("dl", {}, ...facts)];
 }
 
+const ROLE_HINTS = {
+  leader: "orders the commands of the group default",
+  follower: "votes in the group default, and is not its leader",
+  learner: "gets the log of the group default, and has no vote there",
+  replica: "a read replica, which has no vote in any group",
+};
+
 function memberCard(member, { findings, groups }) {
   const className = findings.find(({ node, name }) => node === member.node && name !== "no-quorum")?.severity ?? "";
-  const role = pill(groups[0]?.leader === member.node ? "leads" : "", member.role);
+  const role = pill(groups[0]?.leader === member.node ? "leads" : "", member.role, ROLE_HINTS[member.role]);
   const head = element("h2", {}, `node ${member.node}`, element("small", {}, member.address), role);
   return element("article", { className }, head, ...(member.silent ? [empty(member.silent)] : memberFigures(member)));
 }

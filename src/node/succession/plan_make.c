@@ -67,12 +67,13 @@ static bool refuse_seats(char *why)
 static bool takes_followers(const struct member *member, char *why)
 {
     if (!group_can(member->spec)->serve_outsiders)
-        return refuse(why, "ERR a cluster that runs %s has no followers or replicas; make the node a member",
+        return refuse(why,
+                      "ERR a cluster that runs %s has no replicas, and no learners that stay; make the node a member",
                       member->protocol->name);
     return member_level(member) >= LEVEL_SHARDS ||
            refuse(why,
-                  "ERR the cluster is at level %u, and has followers from level %u on; upgrade all nodes, and run "
-                  "`lockstep level raise` if one of them holds the level back",
+                  "ERR the cluster is at level %u, and has replicas and learners that stay from level %u on; upgrade "
+                  "all nodes, and run `lockstep level raise` if one of them holds the level back",
                   member_level(member), LEVEL_SHARDS);
 }
 

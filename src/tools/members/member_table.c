@@ -15,6 +15,12 @@ static const char *standing(const struct listed_group *first, const struct liste
     return node_set_has(&first->members, node) ? "member" : node_set_has(&first->leaving, node) ? "leaving" : "learner";
 }
 
+/* Programs know a node that stays a learner as a "follower". For people, that word means a voter. */
+static const char *standing_for_people(const struct listed_group *first, const struct listed_node *listed)
+{
+    return listed->follower && !listed_node_is_replica(listed) ? "learner" : standing(first, listed);
+}
+
 static const char *or_dash(const char *text)
 {
     return text[0] != '\0' ? text : "-";
@@ -55,7 +61,8 @@ static void print_table(const struct pursuit *pursuit, const struct member_view 
     table_row(&table, "NODE\tADDRESS\tPEER ADDRESS\tSTANDING\tUP");
     for (const struct listed_node *node = view->nodes; node < view->nodes + view->node_count; node++)
         table_row(&table, "%u\t%s\t%s\t%s\t%s", node->seat.node, or_dash(node->client_address),
-                  or_dash(node->seat.address), standing(&view->groups[0], node), node->connected ? "yes" : "no");
+                  or_dash(node->seat.address), standing_for_people(&view->groups[0], node),
+                  node->connected ? "yes" : "no");
     table_write(&table, false, stdout);
     table_clear(&table);
     putchar('\n');

@@ -32,7 +32,7 @@ static const struct metric {
     {"level", GROUP, PLAIN, "level", .help = "Level that the group has agreed on"},
     {"commit_index", GROUP, PLAIN, "commit", .help = "Highest index known to be committed"},
     {"applied_index", GROUP, PLAIN, "applied", .help = "Highest index executed here"},
-    {"replica_lag_seconds", GROUP, MS, "lag_ms", .help = "Age of the copy at a replica or follower, at most"},
+    {"replica_lag_seconds", GROUP, MS, "lag_ms", .help = "Age of the copy at a replica or learner, at most"},
     {"checkpoint_index", GROUP, PLAIN, "checkpoint_index", .help = "Index of the latest durable checkpoint"},
     {"pending_updates", GROUP, PLAIN, "pending_updates", .help = "Writes not yet answered"},
     {"pending_reads", GROUP, PLAIN, "pending_reads", .help = "Reads not yet answered"},
