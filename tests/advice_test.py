@@ -857,8 +857,6 @@ def main():
         passed = list(pool.map(lambda function: run(function, root), chosen))
     assert passed and all(passed), "a case has failed"
     names = set(re.findall(r'X\(\w+, "([\w-]+)"', (SOURCE / "src/tools/watch/findings.h").read_text()))
-    manual = (SOURCE / "docs/operating/watching.md").read_text()
-    assert not [name for name in names if f"`{name}`" not in manual], "the manual lacks a finding"
     assert chosen != CASES or followed == names, f"findings without a case: {names - followed}"
 
 

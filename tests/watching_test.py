@@ -104,6 +104,7 @@ def check_clock_and_settings(asked, sick):
         rf"^{sick.number} .* 2 of 3 +falseticker$", lockstep("status", "--clocks", "-p", asked.port).stdout, re.M))
     said = lockstep("doctor", "-p", asked.port)
     assert said.returncode == 1 and "warning wrong-clock: " in said.stdout and "\n    Run chrony" in said.stdout, said
+    assert "docs/operating/runbook.md" in said.stdout, said
     sick.suffer()
     until("the clock is right again", lambda: not asked.finds("wrong-clock", sick.number))
     sick.client.config_set("maxmemory", 1)

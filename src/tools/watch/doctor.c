@@ -40,7 +40,8 @@ static void print_advice(const json_t *findings)
     json_object_foreach (variables, name, meaning)
         printf("$%s is %s.\n", name, json_string_value(meaning));
     if (findings_count_faults(findings) > 0)
-        puts("Mend the first finding, and then run doctor again. Keep changed settings for the node's next start.\n");
+        puts("Mend the first finding, and then run doctor again. Keep changed settings for the node's next start.\n"
+             "The manual explains each finding in docs/operating/runbook.md.\n");
     json_decref(variables);
 }
 

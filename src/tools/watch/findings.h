@@ -1,5 +1,5 @@
 /* What is wrong with a cluster, and what to do: a function of its nodes' figures (survey.h). Every threshold of
- * `doctor`, `top`, the dashboard and the probes is in findings*.c; docs/operating/watching.md lists them.
+ * `doctor`, `top`, the dashboard and the probes is in findings*.c; docs/operating/runbook.md lists them.
  *
  * A finding names a cause. A symptom that a cause explains, such as a missing leader when two of three nodes are down,
  * is not a finding of its own. tests/advice_test.py produces each finding and follows its advice, and fails if it has
