@@ -212,7 +212,7 @@ if(NOT LOCKSTEP_LIBRARY_ONLY)
   install(FILES packaging/completion/lockstep.fish DESTINATION ${CMAKE_INSTALL_DATADIR}/fish/vendor_completions.d)
   # Scenarios lie beside the program in the build tree, and under share/ when it is installed: `lockstep run --all`.
   file(CREATE_LINK ${PROJECT_SOURCE_DIR}/scenarios ${PROJECT_BINARY_DIR}/scenarios SYMBOLIC)
-  install(DIRECTORY scenarios DESTINATION ${CMAKE_INSTALL_DATADIR}/lockstep FILES_MATCHING PATTERN "*.lua")
+  install(DIRECTORY scenarios DESTINATION ${CMAKE_INSTALL_DATADIR}/lockstep FILES_MATCHING PATTERN "*.lua" PATTERN "*.txt")
   install(DIRECTORY packaging/monitoring packaging/systemd DESTINATION ${CMAKE_INSTALL_DATADIR}/lockstep)
   # The manual and the examples lie as in the source, so that the links among them and to the scenarios hold.
   install(DIRECTORY docs examples DESTINATION ${CMAKE_INSTALL_DATADIR}/lockstep USE_SOURCE_PERMISSIONS

@@ -1,6 +1,7 @@
 -- Four receivers, one of which has missed a message. With the next one three acknowledge, and the fourth says what it
 -- lacks, which it gets from the history buffer (Tanenbaum and van Steen, 2nd edition, 8.4.1). Then a receiver dies,
 -- and the buffer is never empty again.
+-- Keywords: reliable multicasting
 -- Disagrees with --break deliver-on-arrival: RM-1
 -- Disagrees with --break first-ack-discards: RM-2
 scenario "the sender keeps a message until all have acknowledged it, so a dead receiver pins it for ever"

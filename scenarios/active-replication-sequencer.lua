@@ -1,6 +1,14 @@
 -- Two members change x at the same moment: one adds 2, and one multiplies by 3. The result depends on the order, so all
 -- execute by the sequencer's numbers, and end with one value. The sequencer is also a single point of failure: without
 -- it the copies can be read and not changed.
+-- Keywords: centralized active replication protocol
+-- On real nodes: LOCKSTEP_LAB=yes lockstep up --data lesson-data --fresh --no-restart  # in another terminal
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL active-replication SERVICE copies PREFIX demo:
+-- On real nodes: redis-cli -p 7002 GROUP.ASK demo ADD demo:x 5  # prints OK
+-- On real nodes: redis-cli -p 7003 GET demo:x  # prints 5
+-- On real nodes: kill -9 $(cat lesson-data/node-1/lock)
+-- On real nodes: redis-cli -p 7003 GET demo:x  # prints 5
+-- On real nodes: redis-cli -p 7002 GROUP.ASK demo ADD demo:x 1  # prints INDETERMINATE
 scenario "active replication: the sequencer gives one order, and all depend on it"
 chapter "replication"
 covers "REP-3"

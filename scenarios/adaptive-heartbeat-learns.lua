@@ -1,6 +1,7 @@
 -- P2 stalls for 300 ms, again and again. P1 takes it for dead twice, and each time that it hears better it waits 100 ms
 -- longer; the third stall is borne. The price is paid when P2 does crash: that is noticed after 350 ms, not 150
 -- (Chandra and Toueg 1996: an eventually perfect detector under partial synchrony).
+-- Keywords: eventual strong accuracy, practical failure detection
 -- Disagrees with --break timeout-fixed: ADA-2
 -- Disagrees with --break timely-resets: ADA-1
 scenario "wrong suspicions lengthen the timeout until they end; a crash is noticed later for it"

@@ -2,6 +2,9 @@
 -- delay, the order of messages, and whether one step can send to all. Eight of the sixteen cases are solvable (Dolev,
 -- Dwork and Stockmeyer 1987). Here ordered means the real-time order of sending, which is more than FIFO. Three
 -- protocols solve all eight, and the lessons that are named below the table show them.
+-- Keywords: unicast, message transmission, process behavior, distributed consensus, bounded communication delay,
+-- Keywords: realizing fault tolerance, agreement in faulty systems, synchronous versus asynchronous systems,
+-- Keywords: limitations on reaching consensus, formal requirements for consensus
 scenario "the sixteen cases in which agreement is possible or is not"
 chapter "agreement"
 covers "AG-10"

@@ -3,6 +3,7 @@
 -- gets through a day. One that rests for two weeks in a year has one nine, and nearly always gets through the day.
 -- Maintainability, the ease of repair, is the MTTR in this formula.
 -- The sum of MTTF and MTTR is the mean time between failures (MTBF).
+-- Keywords: dependable systems, long-term availability, traditional metrics, fault tolerance, related requirements
 scenario "a node can be available and unreliable, or reliable and often unavailable"
 chapter "dependability"
 covers "FM-1"

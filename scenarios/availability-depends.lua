@@ -1,6 +1,7 @@
 -- A component works only while those that it needs work, so it is less available than any of them. A second disk helps
 -- against the failure of a disk. It does not help against the power supply that both disks share: the store can never
 -- be more available than that.
+-- Keywords: single point of failure
 scenario "the availability of a component that depends on others"
 chapter "dependability"
 

@@ -1,6 +1,11 @@
 -- A broker stands between applications that know nothing of each other. Here a route moves each order from the shop's
 -- queue to the store's. Two routes that feed each other would pass a message round for ever, so a message counts its
 -- hops, and after 16 it becomes a dead letter, which somebody can look at.
+-- Keywords: application gateway, subject-based routing
+-- On real nodes: lockstep up --data lesson-data --fresh  # in another terminal
+-- On real nodes: redis-cli -p 7001 ROUTE.SET orders FROM QUEUE shop TO QUEUE store
+-- On real nodes: redis-cli -p 7001 QUEUE.PUT shop order-17
+-- On real nodes: redis-cli -p 7002 QUEUE.GET store  # prints order-17
 scenario "a message broker routes messages, and ends a cycle of routes"
 chapter "messaging"
 covers "CM-4"

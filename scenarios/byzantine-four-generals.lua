@@ -2,6 +2,8 @@
 -- who tells each something else. The others end with the same vector (1, 2, UNKNOWN, 4): each other's values, and no
 -- majority for the traitor's (Pease, Shostak and Lamport 1980). What each had heard of member 3, and the vectors that
 -- it sent, are printed.
+-- Keywords: Lamport's algorithm, Lamport's assumptions, result vector, malicious failures,
+-- Keywords: consensus in systems with arbitrary faults
 -- Disagrees with --break no-second-round: BV-2
 scenario "four members, one traitor: three equal vectors, and only the traitor's value is unknown"
 chapter "agreement"

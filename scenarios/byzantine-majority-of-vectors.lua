@@ -1,6 +1,7 @@
 -- The majority over the vectors received only, as it is often taught, counts what a traitor says of itself in the
 -- second round and leaves out what it said directly. The values of loyal members still come out right; but two loyal
 -- members may hold different values for the traitor. With the direct value in its place they do not.
+-- Disagrees with --break lecture-majority: BV-2
 scenario "the majority of the vectors alone splits loyal members, and the corrected rule does not"
 chapter "agreement"
 covers "AG-7"

@@ -2,7 +2,6 @@
 -- has said something else. It cannot tell which of the two lies: in the run in which member 2 is the traitor it would
 -- have heard the same. So the value of a loyal member is lost; no protocol without signatures can do better (Pease,
 -- Shostak and Lamport 1980, section 4).
--- Disagrees with --break no-second-round: BV-2
 scenario "three members, one traitor: a loyal member's value cannot be known"
 chapter "agreement"
 covers "AG-7"
@@ -25,3 +24,5 @@ for i = 1, 2 do
 end
 violates "BV-1"
 wait "BV-1 breaks"
+
+-- Disagrees with --break no-second-round: BV-2

@@ -2,6 +2,8 @@
 -- With three it is one word against another, as it would be if the other one were the traitor, and neither can be
 -- believed (Lamport, Shostak and Pease 1982, section 2: it takes 3m + 1). `lockstep explore oral-messages` tries every
 -- lie.
+-- Keywords: BA1, BA2, 3k processes, 3k+1 processes, improper forwarding, loyal generals,
+-- Keywords: Byzantine agreement requirements, consensus under arbitrary failure semantics, 3k processes not enough
 -- Disagrees with --break one-round-less: IC1
 -- Disagrees with --break last-word: IC2
 scenario "oral messages and one traitor: four generals agree, three cannot"

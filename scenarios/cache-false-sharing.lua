@@ -1,6 +1,7 @@
 -- A counts in a, and B in b, so they share no data. But a cache keeps whole blocks coherent. If both counters lie in
 -- one block, each write takes the block away from the other, and every access is a miss. That is false sharing. With a
 -- block for each counter, the same work needs no message at all.
+-- Keywords: SMP, shared-memory multiprocessor
 scenario "false sharing: two unrelated counters in one block"
 chapter "replication"
 covers "REP-5"

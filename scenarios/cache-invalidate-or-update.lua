@@ -1,6 +1,7 @@
 -- A writes a key that B has cached. The server completes the write when B has dropped its copy, or has replaced it. So
 -- B's next read is a miss under invalidation, and a hit under updates (Tanenbaum and van Steen, section 7.5). A
 -- read-only cache does not keep even its own write.
+-- Keywords: server-initiated invalidation, data modified at the server
 scenario "cache coherence by invalidation and by update"
 chapter "replication"
 covers "REP-5"

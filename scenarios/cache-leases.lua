@@ -1,6 +1,7 @@
 -- B has cached x and is cut off, so its invalidation is lost. With a lease the server waits until that has ended, and B
 -- stops answering by itself (Gray and Cheriton 1989). Without one the write waits for ever; or the server goes on, and
 -- B is stale for ever.
+-- Disagrees with --break ack-early: SET x b
 scenario "a lease bounds the wait for a cache that does not answer"
 chapter "replication"
 covers "REP-5"

@@ -1,5 +1,6 @@
 -- A's first write makes it the owner of x, and its further writes cost no message. When B reads, the server recalls the
 -- key, and A flushes only the last value. If A crashes before that, writes are lost that it has acknowledged.
+-- Keywords: data modified at the cache
 scenario "a write-back cache saves messages, and loses what it has not flushed"
 chapter "replication"
 covers "REP-5"

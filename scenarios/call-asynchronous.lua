@@ -1,6 +1,7 @@
 -- A caller need not wait for the result (Tanenbaum and van Steen, "Distributed Systems", on RPC). One-way,
 -- it hears nothing, so a lost request looks like any other. Asynchronous, it hears that the call was accepted, which
 -- outlasts a crash only if the callee has stored it. Deferred, it goes on and polls.
+-- Keywords: request-reply, deferred synchronous RPCs
 -- Disagrees with --break promise-not-stored: total=1
 scenario "one-way, asynchronous and deferred calls"
 chapter "calls"

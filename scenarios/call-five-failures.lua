@@ -1,6 +1,9 @@
 -- The five ways in which a call fails: no server is found, the request is lost, the server crashes, the reply is lost,
 -- the client crashes. The client sees the first. The next three are the same silence to it, message for message, while
 -- the server has done nothing, half, and all. Tanenbaum and van Steen, "Distributed Systems", on RPC semantics.
+-- Keywords: reliable RPC, point-to-point communication, reliable client-server communication, can't find server,
+-- Keywords: reliable remote procedure calls, client cannot locate server, RPC semantics in the presence of failures
+-- Disagrees with --break silence-read-as-absence: UNLOCATED
 scenario "five classes of failure, of which the client cannot tell the second, third and fourth apart"
 chapter "calls"
 covers "RPC-1"

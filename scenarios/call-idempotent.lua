@@ -1,6 +1,12 @@
 -- A client gets no reply and sends its request again. Setting a value twice does no harm, but adding twice does. Such a
 -- request needs a name, by which the server knows a repetition and gives the old reply. A mere mark "this is a
 -- repetition" would not do: in the last run the first copy was lost, and the repetition must be executed.
+-- Keywords: nonidempotent operations, lost reply messages, reliable RPC
+-- On real nodes: lockstep up --data lesson-data --fresh  # in another terminal
+-- On real nodes: redis-cli -p 7001 SET balance 100
+-- On real nodes: redis-cli -p 7001 ONCE r1 INCRBY balance 30  # prints 130
+-- On real nodes: redis-cli -p 7001 ONCE r1 INCRBY balance 30  # prints 130
+-- On real nodes: redis-cli -p 7001 INCRBY balance 30  # prints 160
 scenario "30 are paid into an account of 100, and the request is repeated"
 chapter "calls"
 covers "RPC-4"

@@ -1,6 +1,12 @@
 -- The caller's stub first finds the server. It then packs the procedure's name and arguments into a message, which is
 -- called marshaling, and blocks. The server's stub unpacks them, calls the procedure and sends its result back the same
 -- way. A second call needs only those two messages (Birrell and Nelson 1984).
+-- Keywords: unmarshaling, byte ordering, data representations, RPC operation, copy in/copy out, callee,
+-- Keywords: assumptions of parameter passing
+-- On real nodes: LOCKSTEP_LAB=yes lockstep up --data lesson-data --fresh  # in another terminal
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL remote-call SERVICE calls
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo CALL 2 add at-most-once  # prints 1
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo CALL 2 add at-most-once  # prints 2
 scenario "a remote procedure call without a failure: bind, request and result"
 chapter "calls"
 covers "RPC-7"

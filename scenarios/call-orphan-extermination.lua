@@ -1,6 +1,7 @@
 -- Extermination (Nelson 1981): the caller logs each call before it sends it, and after a crash kills what the log
 -- names. Each call waits for a disk, a callee that is cut off is not reached, and what an orphan has called in turn is
 -- in nobody's log but its own.
+-- Keywords: grand-orphans, client crashes, orphan computation, dangling resources, reliable RPC
 -- Disagrees with --break call-not-logged: CALLING
 scenario "extermination kills what the log names, and nothing else"
 chapter "calls"

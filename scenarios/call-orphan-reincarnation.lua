@@ -1,6 +1,7 @@
 -- Reincarnation (Nelson 1981): a caller that has restarted tells everybody of its new epoch, and they kill what it
 -- called before. It needs no disk. But it also kills a long computation that is still wanted, and a caller that never
 -- comes back kills nothing.
+-- Keywords: epoch number
 -- Disagrees with --break epoch-ignored: locks=2
 -- Disagrees with --break epoch-kills-all: ORPH-2
 scenario "reincarnation kills all of an earlier epoch, wanted or not"

@@ -2,6 +2,7 @@
 -- crashes (C) at some point. When it is back, the client asks again: always, never, or depending on whether M has come.
 -- Each of the 24 cells is a run of its own, and counts what was printed. Tanenbaum and van Steen, "Distributed
 -- Systems", on server crashes. An effect outside cannot be stored with its completion record, so nothing helps.
+-- Keywords: transparent server recovery, six possible orderings, reliable RPC, impossible server recovery
 scenario "the order of a crash against the strategy of reissue: none prints exactly once in all cases"
 chapter "calls"
 covers "RPC-3"

@@ -1,6 +1,10 @@
 -- Taking a lock twice leaves the same state as taking it once, so it looks idempotent. Its answer is not: a client that
 -- has missed the first reply is told that the lock is held, and the holder is that client itself. Here too only a name
 -- for the request helps.
+-- On real nodes: lockstep up --data lesson-data --fresh  # in another terminal
+-- On real nodes: redis-cli -p 7001 ONCE r1 SETNX lock anna  # prints 1
+-- On real nodes: redis-cli -p 7001 SETNX lock anna  # prints 0
+-- On real nodes: redis-cli -p 7001 ONCE r1 SETNX lock anna  # prints 1
 scenario "a repeated request for a lock is refused to its own holder"
 chapter "calls"
 covers "RPC-4"

@@ -1,6 +1,7 @@
 -- The same two failures under each semantics (Birrell and Nelson 1984). First the result is lost once.
 -- Then it is lost, and the callee crashes after it has stored the effect. Only a completion record that was stored
 -- with the effect gives an answer and one execution in both.
+-- Keywords: at-most-once-semantics
 -- Disagrees with --break duplicates-not-filtered: RPC-AMO
 -- Disagrees with --break life-not-checked: RPC-AMO
 -- Disagrees with --break completion-not-stored: RPC-EO

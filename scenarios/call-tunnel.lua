@@ -1,6 +1,7 @@
 -- Clayton tunnel: one signalman asked whether the train was out, and meant the second; the other said "clear",
 -- and meant the first. Here a call is a train, and its result says that it has left. The word for the first is late,
 -- and comes while the second is still inside. Only the number in it keeps a third from being let in.
+-- Disagrees with --break result-not-matched: CALL 2 work
 scenario "an answer names what it answers"
 chapter "calls"
 covers "RPC-8"

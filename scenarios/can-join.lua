@@ -1,5 +1,6 @@
 -- Six members share the unit square. P7 joins at (0.4, 0.3), and gets that half of P3's zone with the keys in it
 -- (Tanenbaum and van Steen, figure 2-8). `lockstep measure zones` draws the zones.
+-- Keywords: splitting a region
 -- Disagrees with --break keys-stay: keys=1
 scenario "CAN: a join splits a zone"
 chapter "naming"

@@ -2,6 +2,7 @@
 -- are cut into two and three, as in cap-partition. All of them go on, and pay out of one account what it holds, each
 -- side all of it. When the network is whole again the overdraft is found, and the later payment is reversed, by the
 -- same rule at all five: Brewer, "CAP twelve years later" (2012), on automated tellers.
+-- Keywords: basically available, eventually consistent
 -- Disagrees with --break wait-for-others: CAP-AP
 -- Disagrees with --break digest-not-exchanged: 4 has from2=2
 scenario "five tills, cut into two and three: all serve, and what they should not have done together is reversed"

@@ -1,6 +1,7 @@
 -- The choice that a partition forces (Brewer 2000; Gilbert and Lynch 2002): a register that is one for all cannot
 -- answer everywhere while two halves cannot talk. This group chooses consistency: two nodes refuse, three go on, and
 -- when the network is whole again all five agree.
+-- Keywords: partition tolerance, consistency availability and partitioning
 scenario "five nodes, cut into two and three: the two refuse, the three serve"
 chapter "agreement"
 covers "AG-11"

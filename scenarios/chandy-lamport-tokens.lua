@@ -1,8 +1,12 @@
 -- Six tokens travel among three processes without rest. A snapshot is taken while some are on their way: what it
 -- records of processes and channels together is a state that could have been, so it holds every token. Chandy and
 -- Lamport 1985.
+-- Keywords: consistent global state
 -- Disagrees with --break channel-not-recorded: CL-2
 -- Disagrees with --break marker-not-first: CL-1
+-- On real nodes: LOCKSTEP_LAB=yes lockstep up --data lesson-data --fresh  # in another terminal
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL chandy-lamport SERVICE token
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo SNAPSHOT  # each member's tokens, and those in its channels
 scenario "a snapshot of tokens in flight finds all of them, in processes and channels"
 chapter "recovery"
 covers "REC-5"

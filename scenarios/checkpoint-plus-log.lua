@@ -1,5 +1,6 @@
 -- A log alone must be replayed from its first record, and a checkpoint alone loses all that came after it. With both, a
 -- node loads its last checkpoint and replays only the records behind it, and the log before it can go.
+-- Keywords: hybrid, update logging
 scenario "a checkpoint and the rest of the log rebuild the state"
 chapter "recovery"
 covers "REC-7"

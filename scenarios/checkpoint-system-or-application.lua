@@ -2,6 +2,7 @@
 -- stands for saving and restoring one. The application's own checkpoint holds only what it chose to store: the data and
 -- the term, but not its role. Neither holds the other ends of the connections. So the image wakes up as a leader whom
 -- nobody follows, while the application starts as a follower.
+-- Keywords: OS-level checkpointing, application-level checkpointing, e-mail client
 scenario "a checkpoint by the operating system, and one by the application"
 chapter "recovery"
 covers "REC-7"

@@ -1,6 +1,7 @@
 -- P1 sends an update to P2 and P3, and each process saves its state whenever it likes. Then the power fails for all.
 -- P2's checkpoint has the update and P1's has not yet sent it, so the newest checkpoints are no state that ever
 -- existed, and P2 must go further back. Checkpoints that are coordinated always fit together.
+-- Keywords: distributed checkpointing
 scenario "a broadcast and a power failure: the newest checkpoints need not fit together"
 chapter "recovery"
 covers "REC-2 REC-3"

@@ -1,7 +1,13 @@
 -- All take a tentative checkpoint and hold their messages back until the coordinator has decided. If one of them is
 -- down, the others discard theirs, because the previous set is the only complete one.
+-- Keywords: CHECKPOINT_REQUEST, CHECKPOINT_DONE, two-phase blocking protocol
 -- Disagrees with --break sends-not-held: holds a message back
 -- Disagrees with --break no-abort: tentative checkpoint
+-- On real nodes: LOCKSTEP_LAB=yes lockstep up --data lesson-data --fresh --no-restart  # in another terminal
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL coordinated-checkpoints SERVICE letters
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo CHECKPOINT  # prints OK
+-- On real nodes: kill -9 $(cat lesson-data/node-3/lock)
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo CHECKPOINT  # prints aborted
 scenario "coordinated checkpoints become permanent together, or not at all"
 chapter "recovery"
 covers "REC-3"

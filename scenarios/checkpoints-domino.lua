@@ -1,6 +1,7 @@
 -- Two processes save their states independently, each time between a receipt and the next send. Whichever checkpoint
 -- one goes back to, it takes back a message that the other's checkpoint has received, so they end where they began.
 -- That is the domino effect (Elnozahy et al. 2002, section 3).
+-- Keywords: uncoordinated
 -- Disagrees with --break rollback-not-passed-on: RL-1
 scenario "the domino effect: one crash rolls both processes back to the start"
 chapter "recovery"

@@ -1,5 +1,6 @@
 -- P1 crashes and loses the sending of m3. P2 has saved its receipt, so it goes back to its first checkpoint. P3
 -- depends on nothing that is undone, and keeps its present state. These three states are the recovery line.
+-- Keywords: error recovery, recovery points, consistent checkpoints, consistent global checkpoint
 -- Disagrees with --break back-to-the-start: rolls back to checkpoint
 scenario "the recovery line is the latest set of states in which every received message is sent"
 chapter "recovery"

@@ -1,5 +1,6 @@
 -- The four marks of a decentralised algorithm (Tanenbaum and van Steen, 2nd edition, 1.2.4), on Chord: no member knows
 -- all others, each decides by its own table, no failure of one ruins it, and no two clocks need agree.
+-- Keywords: centralized services, centralized data, global clock
 scenario "Chord needs no complete knowledge, no particular member and no common clock"
 chapter "architecture"
 covers "AR-11 NM-4"

@@ -1,6 +1,7 @@
 -- Nine members stand on a ring of 32 identifiers, and a key belongs to the first member at or after it. Finger i of
 -- member p is the owner of p + 2^(i - 1). The members have found these tables themselves, by joining and stabilizing,
 -- and the picture follows two lookups through them (Stoica et al. 2003).
+-- Keywords: successor, logical ring, structured peer-to-peer architectures
 scenario "the Chord ring with its finger tables"
 chapter "naming"
 covers "NM-4"

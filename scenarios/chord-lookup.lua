@@ -1,6 +1,9 @@
 -- Nine members join a ring of 5 bits and find their fingers. Key 26 is then resolved from member 1 by way of 18, 20 and
 -- 21, and key 12 from member 28 by way of 4, 9 and 11 (Tanenbaum and van Steen, section 5.2).
--- Disagrees with --break no-notify: fingers=4,4,9,9,18
+-- Keywords: structured P2P
+-- On real nodes: LOCKSTEP_LAB=yes lockstep up --data lesson-data --fresh --nodes 9  # in another terminal
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL chord SERVICE overlay MEMBERS 1,2,3,4,5,6,7,8,9 WITH bits 5 WITH ids 1,4,9,11,14,18,20,21,28
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo LOOKUP 26  # prints 9, which is member 28's node, and the hops
 scenario "Chord: two lookups by finger tables"
 chapter "naming"
 covers "NM-4"
@@ -20,3 +23,5 @@ ask(9, "LOOKUP 12"):answers "[5, 4]"
 for _, hop in ipairs { { 1, 6, 26 }, { 6, 7, 26 }, { 7, 8, 26 }, { 8, 9, 26 }, { 9, 2, 12 }, { 2, 3, 12 } } do
     expect(string.format("%d sends LOOKUP to %d with key=%d", table.unpack(hop)), 1)
 end
+
+-- Disagrees with --break no-notify: fingers=4,4,9,9,18

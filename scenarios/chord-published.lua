@@ -1,5 +1,6 @@
 -- Member 10 joins, and its successor 12 fails before 10 has stabilized. As Chord was published, a newcomer learns only
 -- its successor, so 10 is cut off for good. The corrected join gives it a whole list, and the ring heals (Zave 2017).
+-- Disagrees with --break lists-late: successors=12,20
 scenario "Chord: the published maintenance loses a member, and the corrected one does not"
 chapter "naming"
 covers "NM-4"

@@ -1,6 +1,11 @@
 -- Client-side software can hide that a server is replicated. The stub, here a gateway, turns one call into a request
 -- that all four replicas execute, collects their replies, and returns one result. It needs no reply from a replica that
 -- has crashed, so it hides that failure too. The picture leaves out how the replicas agree on the order of requests.
+-- Keywords: replication transparency, tailored for distribution transparency
+-- On real nodes: lockstep up --data lesson-data --fresh --no-restart --protocol pbft --nodes 4  # in another terminal
+-- On real nodes: redis-cli -p 7001 INCR n  # prints 1
+-- On real nodes: kill -9 $(cat lesson-data/node-4/lock)
+-- On real nodes: redis-cli -p 7001 INCR n  # prints 2
 scenario "a stub on the client's side turns one call into four replies, and those into one result"
 chapter "architecture"
 covers "TR"

@@ -1,6 +1,7 @@
 -- Both clocks are right. A request takes 30 ms and its reply 10 ms, so an estimate that adds half the round trip is
 -- wrong by half the asymmetry (Cristian 1989). No message can show that. NTP keeps the reading with the smallest error,
 -- which helps when the delay is a passing one (RFC 5905, section 10).
+-- Keywords: Network Time Protocol
 -- Disagrees with --break delay-ignored: wrong by 0 ms
 scenario "asymmetric delay shifts the estimate by half the asymmetry"
 chapter "clocks"

@@ -1,6 +1,7 @@
 -- The server's clock is 1 % slow and the client's 1 % fast, so they diverge by 2 rho = 20 ms a second. To stay within
 -- delta = 100 ms, the client asks again after about delta / (2 rho) = 5 s (Tanenbaum and van Steen, section 6.1). It is
 -- ahead each time, so it slows its clock down and never sets it back.
+-- Keywords: timer interrupt, smooth adjustments, Universal Coordinated Time, maximum drift rate
 -- Disagrees with --break one-rho: CLK-S
 -- Disagrees with --break set-back: CLK-M
 scenario "drifting clocks are resynchronised every delta / (2 rho)"

@@ -1,6 +1,12 @@
 -- The cashier (P1) has the bank (P2) charge the card while the barista (P3) makes the drink. No commit ties the two
 -- together, so each failure needs a way forward. Hohpe 2005.
+-- Keywords: forward error recovery
 -- Disagrees with --break no-compensation: SAGA-1
+-- On real nodes: LOCKSTEP_LAB=yes lockstep up --data lesson-data --fresh  # in another terminal
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL coffee-shop SERVICE coffee
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo ORDER declined works  # prints written-off
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo ORDER good spills  # prints served
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo ORDER good broken  # prints refunded
 scenario "the coffee shop writes off, retries or compensates"
 chapter "recovery"
 covers "REC-8"

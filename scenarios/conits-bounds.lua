@@ -1,8 +1,16 @@
 -- Each of a conit's three bounds lets the replicas work alone for a while, and then makes them talk (Yu and Vahdat
 -- 2002). The numerical bound makes a writer push. The bounds on order and on staleness make a reader pull.
+-- Keywords: consistency unit, degree of consistency
 -- Disagrees with --break numerical-ignored: UPDATE
 -- Disagrees with --break order-ignored: GET x with 22
 -- Disagrees with --break staleness-ignored: GET x
+-- On real nodes: LOCKSTEP_LAB=yes lockstep up --data lesson-data --fresh --nodes 2  # in another terminal
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL conits SERVICE copies PREFIX demo: WITH staleness 600000
+-- On real nodes: redis-cli -p 7002 GET demo:x  # prints nil
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo ADD demo:x 3
+-- On real nodes: redis-cli -p 7002 GET demo:x  # prints nil, since 3 is within the numerical bound
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo ADD demo:x 100
+-- On real nodes: redis-cli -p 7002 GET demo:x  # prints 103
 scenario "conits: the bounds on value, order and staleness"
 chapter "replication"
 covers "REP-8"

@@ -1,6 +1,7 @@
 -- The textbook's figure of a conit with x and y (Tanenbaum and van Steen, "Distributed Systems", after Yu and Vahdat
 -- 2002). A has got B's first write and committed it, and has three tentative writes of its own. B has two tentative
 -- writes, and has seen none of A's. conits_test.c repeats this with the figure's times and numerical deviations.
+-- Keywords: pending operations
 -- Disagrees with --break commits-early: CON-C
 scenario "conits: two replicas with order deviations of 3 and 2"
 chapter "replication"

@@ -1,6 +1,7 @@
 -- The textbook's two histories of causal consistency (Tanenbaum and van Steen, "Distributed Systems", after Hutto and
 -- Ahamad 1990). Two concurrent writes may be seen in different orders, which sequential consistency forbids. If P2 has
 -- read a before it writes b, then a may have caused b, and P3 holds b back until it has a.
+-- Keywords: causally related
 -- Disagrees with --break no-hold-back: CAU-2
 scenario "causal consistency: only concurrent writes may be seen in different orders"
 chapter "replication"

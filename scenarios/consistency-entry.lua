@@ -3,6 +3,14 @@
 -- nothing in y. P3 acquires the lock of y, and must read b.
 -- Disagrees with --break lock-ignored: EC-1
 -- Disagrees with --break data-not-sent: EC-2
+-- On real nodes: LOCKSTEP_LAB=yes lockstep up --data lesson-data --fresh  # in another terminal
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL entry-consistency SERVICE copies PREFIX demo:
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo ACQUIRE demo:x
+-- On real nodes: redis-cli -p 7001 SET demo:x a
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo RELEASE demo:x
+-- On real nodes: redis-cli -p 7002 GET demo:x  # prints nil
+-- On real nodes: redis-cli -p 7002 GROUP.ASK demo ACQUIRE demo:x
+-- On real nodes: redis-cli -p 7002 GET demo:x  # prints a
 scenario "entry consistency: a lock brings only the data that it guards"
 chapter "replication"
 covers "REP-11"

@@ -1,6 +1,7 @@
 -- Three histories of one variable. In the first, both readers see b and then a: that is sequentially consistent. In the
 -- second they see the two writes in different orders, which only causal consistency allows. In the third, P2 has read a
 -- before it writes b, so b may depend on a, and a reader that sees b first breaks causal consistency too.
+-- Keywords: consistency models
 scenario "which histories are sequentially consistent, and which causally"
 chapter "replication"
 covers "REP-9 REP-10"

@@ -1,6 +1,7 @@
 -- A CRC of 32 bits notices every accident of a few bits in a frame, and every burst of up to 32. It is no defence
 -- against somebody who changes the frame on purpose, not even with a secret in it, because a CRC is linear. That takes
 -- a message authentication code.
+-- Keywords: error detection, deliberate failures, dependability versus security
 scenario "a CRC detects accidents, and only a MAC stops a forger"
 chapter "redundancy"
 covers "RED-2"

@@ -1,6 +1,10 @@
 -- The DNS front answers from the keys of the name service. A name with nothing at or below it does not exist
 -- (RFC 8020), one without a record of the type has no data (RFC 2308), and a delegated zone is other servers'
 -- (RFC 1034, 4.3.2).
+-- On real nodes: lockstep up --data lesson-data --fresh --dns-port 7053  # in another terminal
+-- On real nodes: redis-cli -p 7001 NAME.PUT /skydns/lockstep/service/web/a '{"host":"10.0.0.1"}'
+-- On real nodes: dig @127.0.0.1 -p 7053 web.service.lockstep  # prints 10.0.0.1
+-- On real nodes: dig @127.0.0.1 -p 7053 db.service.lockstep  # prints NXDOMAIN
 scenario "DNS answers from keys, and delegates"
 chapter "naming"
 covers "NM-9"

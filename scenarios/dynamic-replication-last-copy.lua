@@ -1,5 +1,6 @@
 -- P and Q each have a copy that nobody asks for, and each knows of the other's. Both decide to drop theirs at the same
 -- time. The directory takes the two decisions one after the other, and refuses the second.
+-- Disagrees with --break last-copy-unchecked: DYN-1
 scenario "two hosts each drop their copy because the other has one"
 chapter "replication"
 covers "REP-7"

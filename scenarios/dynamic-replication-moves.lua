@@ -1,5 +1,6 @@
 -- Q hosts x, and counts the requests that come from P (Rabinovich and others 1999). If nearly all do, the object
 -- migrates. If both are busy, it is replicated. When P's clients have left, P drops its copy.
+-- Keywords: hosting service, secondary replica servers, content delivery networks, content replication and placement
 scenario "a host migrates, replicates and drops by its counts of requests"
 chapter "replication"
 covers "REP-7"

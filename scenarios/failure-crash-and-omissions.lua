@@ -1,6 +1,8 @@
 -- A client calls a server that fails in four ways. It crashes, it misses the request, it fails to send the result, or
 -- it is late. For 40 ms the client hears the same silence each time, although the server has done the work in the last
 -- two cases. That is why such a server is called fail-silent (Cristian 1991).
+-- Keywords: failure models, performance failures, halting failures, partial failure, omission versus commission,
+-- Keywords: nondistributed vs. distributed
 scenario "a crash, two omissions and a timing failure all look like silence"
 chapter "dependability"
 covers "FM-1 FM-2 FM-3 FM-4"

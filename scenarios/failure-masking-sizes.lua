@@ -1,6 +1,7 @@
 -- How many members mask one failure? If members only halt, any answer is right, so k + 1 = 2 copies are enough. If one
 -- may answer wrongly, a second answer cannot outvote it. It takes 2k + 1 = 3, and a vote (Schneider 1990, section 3).
 -- Three that have to agree among themselves need still more: see pbft-three-replicas.
+-- Keywords: process replication, majority vote, fault tolerance requirements, degree of fault tolerance
 scenario "k + 1 members mask a crash, and it takes 2k + 1 to mask a wrong answer"
 chapter "dependability"
 covers "FM-1 FM-5 GRP-1"

@@ -1,6 +1,7 @@
 -- A response failure is harder than silence, because the client gets an answer and believes it. A value failure returns
 -- a wrong result from a right state. After a state transition failure the server has left the path of its protocol:
 -- here it skips the step that recognises a repeated request, and nobody notices until the total is read.
+-- Keywords: commission failure
 scenario "response failures: a wrong value, and a wrong step that shows only later"
 chapter "dependability"
 covers "FM-5 FM-6"

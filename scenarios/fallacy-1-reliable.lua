@@ -1,6 +1,11 @@
 -- "The network is reliable." S2 forwards an INCR, and its answer is lost. A client that takes silence for "it did not
 -- happen" asks again, and counts twice. With a token the group knows the repetition (the first of Deutsch's fallacies,
 -- or pitfalls; Tanenbaum and van Steen, 2nd edition, 1.2.5).
+-- Keywords: false assumptions, pitfalls when developing distributed systems
+-- On real nodes: lockstep up --data lesson-data --fresh  # in another terminal
+-- On real nodes: redis-cli -p 7002 ONCE order-1 INCR n  # prints 1
+-- On real nodes: redis-cli -p 7003 ONCE order-1 INCR n  # prints 1
+-- On real nodes: redis-cli -p 7003 INCR n  # prints 2
 scenario "the network is not reliable: a lost answer makes a retry count twice, unless it has a token"
 chapter "architecture"
 covers "RPC-4"

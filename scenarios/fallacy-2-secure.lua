@@ -1,6 +1,7 @@
 -- "The network is secure." S4 repeats an INCR in the name of S2, as S2's next request. A group that believes the name
 -- in a message executes it, so the counter has one more than its only client was granted. A group that demands a proof
 -- of the sender does not (the second of Deutsch's fallacies; Castro and Liskov 1999, 4.1).
+-- Keywords: security protocols
 scenario "the network is not secure: a sender's name is believed only with a proof"
 chapter "architecture"
 picture { hide = "PREPARE,COMMIT,executed,faults,REQUEST to S3,times" }

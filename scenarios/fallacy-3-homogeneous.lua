@@ -1,6 +1,7 @@
 -- "The network is homogeneous." One follower is beside the leader. The other is behind a slow link, and has a slow disk
 -- and a clock that is a day off. A majority hides all that, until the fast follower fails and the slow one sets the
 -- pace (the third of Deutsch's fallacies).
+-- Keywords: heterogeneous multicomputers, homogenous multicomputers
 scenario "the network is not homogeneous: a quorum is as fast as its slowest member"
 chapter "architecture"
 picture { hide = "YES" }

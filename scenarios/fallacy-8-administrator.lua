@@ -2,6 +2,7 @@
 -- that believed its options would be a majority by itself, and there would be two leaders. It believes its disk instead
 -- (the eighth of Deutsch's fallacies). Grid computing, whose nodes belong to several organisations, always has many
 -- administrators, and the layers of its architecture (figure 1-7) are there to join what they manage apart.
+-- Keywords: operator errors
 -- Disagrees with --break operator:peers-believed: S3 leads
 scenario "there is more than one administrator: one node's options cannot change who the members are"
 chapter "architecture"

@@ -1,6 +1,8 @@
 -- A fault is a cause: here a bit that flips in memory. It leaves an error, which is a wrong part of the state. A
 -- failure happens only when that error reaches a client. Until then the server looks healthy, and a write that comes
 -- first removes the error unseen (Avizienis, Laprie, Randell and Landwehr 2004).
+-- Keywords: terminology, fault prevention, fault tolerance, fault removal, fault forecasting,
+-- Keywords: handling of hardware faults, goal of fault tolerance
 scenario "a fault leaves an error, which becomes a failure only when a client reads it"
 chapter "dependability"
 covers "FM-5"

@@ -1,6 +1,7 @@
 -- One crash a round. P1 proposes the smallest value and reaches P2 only, then dies; P2 passes it on to P3 only, and
 -- dies. After two rounds P3 knows it and P4 does not; in the third round nobody dies, and P4 learns it too. Two
 -- crashes need three rounds: one round less, and P3 and P4 decide differently (Lynch 1996, 6.2 and 6.7).
+-- Keywords: flooding-based consensus, fail-crash semantics, consensus in faulty systems
 -- Disagrees with --break one-round-less: FLD-2
 scenario "two crashes, one a round: after k + 1 = 3 rounds all that are left know the same"
 chapter "agreement"

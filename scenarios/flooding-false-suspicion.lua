@@ -2,7 +2,6 @@
 -- for three rounds: nothing is lost, and P1 is as right as the others. They take it for dead and decide without its
 -- value. P1 comes back, hears all that they have said, and decides by all values. What relies on a perfect detector
 -- disagrees when that errs (Chandra and Toueg 1996, section 6; Cachin, Guerraoui and Rodrigues 2011, 5.1).
--- Disagrees with --break choose-own: FLD-2
 scenario "a member that was only slow is taken for dead: two correct members decide differently"
 chapter "agreement"
 covers "AG-2"
@@ -20,3 +19,5 @@ violates "FLD-2" -- not before P1 decides
 expect "P1 is up"
 expect "P2 has set=UNKNOWN,2,3"
 wait "P1 notes decided with value=1"
+
+-- Disagrees with --break choose-own: FLD-2

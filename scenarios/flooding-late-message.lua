@@ -2,7 +2,6 @@
 -- take, and so does what P1 says to P2 and P3. Rounds end by time, so the three decide without P1's value, and P1 with
 -- it. To wait is no way out, since P1 might have crashed and said nothing (Dolev, Dwork and Stockmeyer 1987: where
 -- messages are neither bounded in delay nor ordered, one crash keeps every protocol from agreeing).
--- Disagrees with --break one-round-less: FLD-2
 scenario "delays without a bound: the rounds end before the messages that matter have come"
 chapter "agreement"
 covers "AG-2 AG-10"
@@ -20,3 +19,5 @@ expect "P1 has set=1,2,3,4"
 expect "P4 has set=UNKNOWN,2,3,4"
 violates "FLD-2"
 wait { "P1 notes decided with value=1", "P2 notes decided with value=2" }
+
+-- Disagrees with --break one-round-less: FLD-2

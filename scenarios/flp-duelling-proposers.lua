@@ -2,6 +2,7 @@
 -- what each leader proposes until somebody else has a higher ballot; what arrives then is refused. It could go on for
 -- ever (Fischer, Lynch and Paterson 1985; for Paxos: Lamport 2001, 2.4). Once messages arrive in time, as they do in a
 -- partially synchronous system sooner or later, there is a decision.
+-- Keywords: Fisher, asynchronous system
 -- Disagrees with --break accept-lower-ballot: PAX-2
 -- Disagrees with --break quorum-too-small: delivers with index>=1
 scenario "an adversary that only delays messages keeps three servers from ever deciding"

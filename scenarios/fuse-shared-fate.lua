@@ -1,6 +1,7 @@
 -- Seven members watch each other along a tree. P2 crashes: the group of all fails, and everybody is told although every
 -- notification is lost. For the pair of P5 and P3 it was only a delegate, so they repair their group and are told
 -- nothing (Dunagan et al. 2004).
+-- Keywords: group failure notification
 -- Disagrees with --break no-repair: never any notes is notified with value=5
 scenario "one member's crash is the whole group's; a delegate's is nobody's"
 chapter "detectors"

@@ -1,7 +1,7 @@
 -- The link between P1 and P3 is cut. P3's counter still reaches P1 by way of P2, so P1 knows that it is cut off from a
 -- living member. When P3 does crash, P2 misses it too (van Renesse, Minsky and Hayden 1998).
+-- Keywords: failure considerations, network failures, node failures, gossip-based information dissemination
 -- Disagrees with --break own-only: never any notes suspects
--- Disagrees with --break forget-at-once: GOS-1
 scenario "gossip tells a cut link from a crash"
 chapter "detectors"
 covers "FD-5 AR-11"
@@ -29,3 +29,5 @@ picture { to = "here" }
 wait("P1 has suspects=3 cut=none gone=3", "1s")
 picture { from = "here" }
 print "the counter stands still, and P2 misses it too: P3 is gone"
+
+-- Disagrees with --break forget-at-once: GOS-1

@@ -1,6 +1,7 @@
 -- A Hamming code with one more parity bit corrects every single flipped bit, and reports every pair. Three flips look
 -- like one, so the decoder usually flips a fourth bit and returns wrong data. All patterns are tried here. A checksum
 -- over the data catches what the code lets through (Hamming 1950).
+-- Keywords: error correction
 scenario "information redundancy: one flipped bit is corrected, two are reported, and three deceive"
 chapter "redundancy"
 covers "RED-1"

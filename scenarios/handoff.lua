@@ -1,6 +1,13 @@
 -- The front end accepts a connection, and chooses a back end by the request's first bytes (Tanenbaum and van Steen,
 -- section 3.4.2). It holds later segments back until the connection is adopted. It never sees a response.
+-- Keywords: bottleneck, request handling, three different tiers
 -- Disagrees with --break bytes-dropped: HO-2
+-- On real nodes: LOCKSTEP_LAB=yes lockstep up --data lesson-data --fresh --nodes 4  # in another terminal
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL tcp-handoff SERVICE shapes MEMBERS 1,2,3,4
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo GET books  # prints 4, the back end
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo GET art  # prints 4
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo CLOSE
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo GET art  # prints 3
 scenario "TCP handoff: requests pass the front end, and responses do not"
 chapter "architecture"
 covers "AR-6"

@@ -1,8 +1,12 @@
 -- Heartbeats every 50 ms, and 100 ms allowed for delay. A member that is late within that bound is not suspected; one
 -- that crashes is, by everybody, until its next life is heard. While the bound holds the detector is perfect: complete
 -- and accurate (Chandra and Toueg 1996).
+-- Keywords: strong completeness, perfect failure detector, reliable failure detection
 -- Disagrees with --break no-allowance: never any notes suspects
 -- Disagrees with --break never-trust-again: FD-A
+-- On real nodes: LOCKSTEP_DETECTOR=heartbeat lockstep up --data lesson-data --fresh --no-restart  # in another terminal
+-- On real nodes: kill -9 $(cat lesson-data/node-3/lock)
+-- On real nodes: lockstep status -p 7001  # prints suspected by 1
 scenario "within the bound on delay, the crashed are suspected and the late are not"
 chapter "detectors"
 covers "FD-2"

@@ -1,7 +1,6 @@
 -- Six members are at two sites, A and B, with a slow link between them. A tree that ignores this sends acknowledgements
 -- and repairs to and fro across that link. With a subgroup for each site, one acknowledgement crosses it, and the
 -- coordinator B1 repairs its neighbour's loss (Tanenbaum and van Steen, 2nd edition, 8.4.2).
--- Disagrees with --break no-resend: 6 has delivered=1
 scenario "subgroups that follow the network keep feedback off the slow link"
 chapter "multicast"
 covers "MC-4"
@@ -42,3 +41,5 @@ expect(one_loss() == 1, "one acknowledgement crosses the link")
 expect "4 sends REPAIR to 6"
 expect "6 has parent1=4"
 expect "4 has parent1=1 children1=2"
+
+-- Disagrees with --break no-resend: 6 has delivered=1

@@ -1,7 +1,14 @@
 -- The server e keeps its home address wherever it runs (Tanenbaum and van Steen, section 3.4.2). The first request goes
 -- through the home agent, and later ones directly. No request fails when e moves, and a client that knows the way does
 -- not need the home agent.
--- Disagrees with --break never-expires: HA-3
+-- Keywords: MobileIPv6, collaborative CDNs, origin server
+-- On real nodes: LOCKSTEP_LAB=yes lockstep up --data lesson-data --fresh --no-restart  # in another terminal
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL home-agent SERVICE naming WITH home 2 WITH lifetime 600000
+-- On real nodes: redis-cli -p 7002 GROUP.ASK demo MOVE e 3
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo LOCATE e  # prints 3, by way of the home agent
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo LOCATE e  # prints 3, directly
+-- On real nodes: kill -9 $(cat lesson-data/node-2/lock)
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo LOCATE e  # prints 3
 scenario "a stable address by a home agent, and route optimisation"
 chapter "architecture"
 covers "AR-7"
@@ -40,3 +47,5 @@ for _, request in ipairs(requests) do
     local address = request:answer()
     expect(address == 3 or address == 4, "a request during a move is served")
 end
+
+-- Disagrees with --break never-expires: HA-3

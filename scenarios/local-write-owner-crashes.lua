@@ -1,5 +1,12 @@
 -- P2 has made itself the owner of x, and crashes. The others can read their copies, but nobody can write, because only
 -- the owner knows whether it has a newer value. The key is stranded until P2 is back.
+-- On real nodes: LOCKSTEP_LAB=yes lockstep up --data lesson-data --fresh --no-restart  # in another terminal
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL local-write PREFIX demo:
+-- On real nodes: redis-cli -p 7002 SET demo:x a  # prints OK
+-- On real nodes: redis-cli -p 7003 GET demo:x  # prints a
+-- On real nodes: kill -9 $(cat lesson-data/node-2/lock)
+-- On real nodes: redis-cli -p 7003 GET demo:x  # prints a
+-- On real nodes: redis-cli -p 7003 SET demo:x b  # prints CLUSTERDOWN
 scenario "local-write: a key whose owner is down cannot be written"
 chapter "replication"
 covers "REP-2"

@@ -1,5 +1,11 @@
 -- One member on a chain of forwarding pointers is down, so e cannot be found, although it and the caller are up. If
 -- each move is also registered at the home, the caller's second attempt succeeds from there.
+-- On real nodes: LOCKSTEP_LAB=yes lockstep up --data lesson-data --fresh --no-restart  # in another terminal
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL forwarding-pointers SERVICE naming WITH fallback no
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo MOVE e 2
+-- On real nodes: redis-cli -p 7002 GROUP.ASK demo MOVE e 3
+-- On real nodes: kill -9 $(cat lesson-data/node-2/lock)
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo LOCATE e  # prints CLUSTERDOWN
 scenario "one crash breaks a chain of pointers, unless there is a home to fall back on"
 chapter "naming"
 covers "NM-2"

@@ -1,8 +1,14 @@
 -- e has moved from P1 by way of P2 and P3 to P4, and left a pointer each time (Tanenbaum and van Steen, section 5.2.1).
 -- The first lookup follows the chain, and the second goes directly. If the pointers on the way are shortened too,
 -- nothing refers to those at P2 and P3 any more, and they are removed.
+-- Keywords: dereferencing, chain reduction
 -- Disagrees with --break removes-early: FP-3
 -- Disagrees with --break answer-forgotten: FP-2
+-- On real nodes: LOCKSTEP_LAB=yes lockstep up --data lesson-data --fresh  # in another terminal
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL forwarding-pointers SERVICE naming
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo MOVE e 2
+-- On real nodes: redis-cli -p 7002 GROUP.ASK demo MOVE e 3
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo LOCATE e  # prints 3
 scenario "a lookup follows the forwarding pointers, and shortens the chain"
 chapter "naming"
 covers "NM-2"

@@ -1,6 +1,7 @@
 -- The domain west has the leaves P4 and P5, and east has P6 and P7. e is at P6. A lookup climbs to the first
 -- node that knows e, and follows the pointers down. An insert climbs just as far, and leaves pointers on its way
 -- (Tanenbaum and van Steen, section 5.2.4).
+-- Keywords: tree organization, lookup operation
 scenario "the hierarchical location service: lookups and an insert"
 chapter "naming"
 covers "NM-7"

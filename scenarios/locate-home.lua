@@ -1,5 +1,6 @@
 -- e has moved far from its home, and next to the caller (Tanenbaum and van Steen, section 5.2.2). With one tier each
 -- lookup crosses the long distance, and fails if the home is cut off. A register of the region's visitors avoids both.
+-- Keywords: single-tiered scheme, two-tiered scheme, foreign address, location-independent name
 scenario "the home is far away although the entity is near"
 chapter "naming"
 covers "NM-3"

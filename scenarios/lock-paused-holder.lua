@@ -1,6 +1,11 @@
 -- A client holds a lock, reads a balance, and pauses beyond its lease. Another gets the lock and adds to the balance.
 -- The first goes on as if it still held the lock: its plain write undoes the other's, and one under GUARD is refused.
 -- A lease alone excludes nobody who is late; the resource must check a token (Burrows 2006: sequencers).
+-- On real nodes: lockstep up --data lesson-data --fresh  # in another terminal
+-- On real nodes: redis-cli -p 7002 LOCK.ACQUIRE account TTL 1000 > old-token
+-- On real nodes: redis-cli -p 7003 LOCK.ACQUIRE account TTL 60000 WAIT 0 > new-token
+-- On real nodes: redis-cli -p 7003 GUARD account $(cat new-token) SET balance 120  # prints OK
+-- On real nodes: redis-cli -p 7002 GUARD account $(cat old-token) SET balance 103  # prints STALE
 scenario "a holder that paused writes late: without fencing an update is lost"
 chapter "clocks"
 picture { hide = "messages,S1" }

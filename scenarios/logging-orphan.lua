@@ -1,6 +1,8 @@
 -- Q delivers m1 and m2 and sends m3 to R. It crashes before m2 is logged, so its replay ends behind m1. R would hold
 -- a message that nobody has sent: an orphan (Alvisi and Marzullo 1998). Each scheme has its own answer to that.
 -- The picture shows two of them, and --run 3 draws causal logging.
+-- Keywords: message logging and consistency
+-- Disagrees with --break sent-before-logged: LOG-4
 scenario "a crash loses the delivery of m2: who is an orphan?"
 chapter "recovery"
 covers "REC-6"

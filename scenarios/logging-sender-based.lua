@@ -1,6 +1,7 @@
 -- Sender-based logging writes nothing for a message (Johnson and Zwaenepoel 1987). Q returns the order of its delivery
 -- to the sender P, and sends m2 only when P has acknowledged that. After a crash of Q, P gives it both m1 and the
 -- order. If P and Q crash together, the order is lost, and they wait rather than make R an orphan.
+-- Disagrees with --break forgetful-sender-trusted: LOG-1
 scenario "the sender keeps the log: one crash at a time"
 chapter "recovery"
 covers "REC-6"

@@ -1,6 +1,8 @@
 -- Two processes send to each other in turn, as in checkpoints-domino, and one crashes. Each delivery is in a log, so
 -- the one that crashed replays its messages in the old order and arrives at the state that it had. The other one rolls
 -- nothing back (Elnozahy et al. 2002, section 4).
+-- Keywords: piecewise deterministic model, piece-wise, state intervals, nondeterministic event, receiver-based logging,
+-- Keywords: recovery lines
 scenario "message logging: a replay rebuilds the crashed process, and there is no domino effect"
 chapter "recovery"
 covers "REC-6 REC-2"

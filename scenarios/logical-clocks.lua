@@ -1,6 +1,7 @@
 -- Three clocks tick by 6, 8 and 10 (Tanenbaum and van Steen, 2nd edition, 6.2). Each message carries its sender's time,
 -- and a receiver whose clock is behind sets it past that (Lamport 1978). So a cause has a lower time than its effect,
 -- but a lower time proves nothing: m1 arrives at 16, m2 leaves at 20, and their vectors show that they are concurrent.
+-- Keywords: timestamp, happened-before relationship, causally precedes, partial ordering of events
 scenario "Lamport times follow causality, and only vectors reveal it"
 chapter "clocks"
 covers "CLK-4 CLK-5"

@@ -1,5 +1,6 @@
 -- All fail, one after the other. Those who come back first hold old views, and cannot know what happened after them;
 -- the group goes on when the last to fail is back (Skeen 1985).
+-- Keywords: rebuilding the group
 -- Disagrees with --break rebuild-at-once: MEM-4
 scenario "after all were down, the group waits for the last to fail"
 chapter "groups"

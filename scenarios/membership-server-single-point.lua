@@ -1,5 +1,10 @@
 -- A group server is simple, and a single point of failure (Tanenbaum and van Steen, "Distributed Systems", on group
 -- membership): without it the members are all there, and no group.
+-- On real nodes: LOCKSTEP_LAB=yes lockstep up --data lesson-data --fresh --no-restart  # in another terminal
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL membership-server SERVICE club
+-- On real nodes: redis-cli -p 7002 GROUP.ASK demo PUBLISH news one  # prints OK
+-- On real nodes: kill -9 $(cat lesson-data/node-1/lock)
+-- On real nodes: redis-cli -p 7002 GROUP.ASK demo PUBLISH news two  # prints CLUSTERDOWN
 scenario "the server crashes: nobody is heard, and nobody is missed"
 chapter "groups"
 covers "GRP-3"

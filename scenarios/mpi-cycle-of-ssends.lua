@@ -1,5 +1,11 @@
 -- Three ranks in a ring each send to the next and then receive (CM-2). A synchronous send returns only when its receive
 -- has begun, so all three wait for ever. If each posts its receive first, the same sends go through.
+-- Disagrees with --break ssend-returns-early: MPI-4
+-- On real nodes: LOCKSTEP_LAB=yes lockstep up --data lesson-data --fresh  # in another terminal
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL mpi SERVICE job WITH program irecv,ssend
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo RUN  # prints OK
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE cycle PROTOCOL mpi SERVICE job WITH program ssend,recv
+-- On real nodes: redis-cli -p 7001 GROUP.ASK cycle RUN  # prints INDETERMINATE
 scenario "a cycle of synchronous sends deadlocks, unless the receives are posted first"
 chapter "messaging"
 covers "CM-2"

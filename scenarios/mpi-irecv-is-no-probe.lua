@@ -1,5 +1,6 @@
 -- irecv does not check for a message: it posts a receive, which takes the message while P2 computes, and so lets P1's
 -- synchronous send return (CM-2). The call that only looks is iprobe, and P1 then waits until P2 calls recv.
+-- Keywords: nonblocking receive
 scenario "irecv posts a receive, and iprobe only looks"
 chapter "messaging"
 covers "CM-2"

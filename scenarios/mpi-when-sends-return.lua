@@ -1,5 +1,6 @@
 -- P1 sends to P2, which computes for a while before it receives (CM-2). bsend returns at once, and says nothing about
 -- P2. ssend returns when P2 has begun to receive. issend returns at once too, and it is its wait that blocks.
+-- Keywords: MPI_bsend, MPI_ssend, MPI_issend, MPI_isend, nonblocking send, message passing interface
 -- Disagrees with --break ssend-returns-early: MPI-4
 scenario "bsend returns at once, ssend when the receive has begun, and issend leaves the waiting to wait"
 chapter "messaging"

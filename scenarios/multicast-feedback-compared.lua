@@ -1,6 +1,7 @@
 -- One message is lost near its sender. With ACKs, and with plain NAKs, the feedback grows with the number of receivers
 -- and all of it reaches the sender: the feedback implosion. Suppression lets a few speak for all, and a tree of
 -- coordinators bounds what any one member hears.
+-- Keywords: scalability in reliable multicasting
 scenario "feedback implosion, and two ways to avoid it"
 chapter "multicast"
 covers "MC-1 MC-2 MC-3 MC-4"

@@ -1,6 +1,7 @@
 -- One branch of a bank deposits while the other adds interest: the balance depends on the order. Both messages have the
 -- same logical time, so the lower process goes first, and nobody delivers before it has heard that time from everybody
 -- (Lamport 1978).
+-- Keywords: breaking ties
 -- Disagrees with --break clocks-unheard: ORD-T
 scenario "concurrent updates are ordered by logical time, and ties by process"
 chapter "multicast"

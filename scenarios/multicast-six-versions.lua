@@ -1,6 +1,7 @@
 -- The same network under all six versions of reliable multicast. P1 sends m1, which is slow on its way to P3. P2 sends
 -- m2 and m3, and m2 is slow on its way to P1. P3 answers m3 with m4. FIFO order puts m2 before m3, causal order puts m4
 -- behind both, and a total order makes all members agree (Hadzilacos and Toueg 1993).
+-- Keywords: causal-ordered delivery
 scenario "six versions of reliable multicast, side by side"
 chapter "multicast"
 covers "MC-5 MC-7"

@@ -1,5 +1,6 @@
 -- P1 and P4 send two messages each. P2 is nearer to P1, P3 nearer to P4. FIFO order keeps each sender's pair, and lets
 -- the two receivers disagree on who was first; no atomic version does (van Steen and Tanenbaum, "Distributed systems").
+-- Keywords: total-ordered delivery
 scenario "two senders: FIFO order lets receivers differ, a total order does not"
 chapter "multicast"
 covers "MC-7"

@@ -1,5 +1,6 @@
 -- Reliable multicast promises that a message arrives, not when. P1 sends two; the first is slow on its way to P3, which
 -- delivers them the other way round. Under FIFO order P3 holds the second back (Hadzilacos and Toueg 1993).
+-- Keywords: figure 8-12, message receipt and message delivery
 -- Disagrees with --break fifo-not-held: delivers
 scenario "two messages of one sender arrive in either order, unless the order is FIFO"
 chapter "multicast"

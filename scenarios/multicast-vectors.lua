@@ -1,6 +1,7 @@
 -- Each entry of a vector clock counts the multicasts of one member, and nothing else: not receptions, and not the
 -- protocol's own messages. P2 stands at [0,2,2] when a message of P0 with [1,3,0] arrives. It is the next one from P0,
 -- but P0 had seen three from P1, and P2 has only two. So it waits for the third (Birman, Schiper and Stephenson 1991).
+-- Keywords: vector timestamp
 -- Disagrees with --break causal-not-held: VC=0,2,2
 scenario "at [0,2,2], a message with [1,3,0] is held back"
 chapter "multicast"

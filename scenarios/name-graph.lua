@@ -1,8 +1,16 @@
 -- The textbook's name graph (Tanenbaum and van Steen, sections 5.3.1 and 5.3.2). On the server, /keys and
 -- /home/steen/keys are hard links to one leaf, and /home/elke/keys is a symbolic link to /keys. The laptop mounts
 -- /home/steen as /remote/vu. Where a resolution begins is implied by the form of the name.
+-- Keywords: structured naming, leaf node, directory node, directory table, edge label
 -- Disagrees with --break directories-linked: NG-3
--- Disagrees with --break labels-unchecked: NG-1
+-- On real nodes: LOCKSTEP_LAB=yes lockstep up --data lesson-data --fresh  # in another terminal
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL iterative-resolution SERVICE naming WITH ttl 0
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo BIND /keys secret
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo LINK /hard /keys
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo SYMLINK /soft /keys
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo UNLINK /keys
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo RESOLVE /hard  # prints secret
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo RESOLVE /soft  # prints nil
 scenario "hard links, symbolic links, a mount point, and closure"
 chapter "naming"
 covers "NM-8"
@@ -36,3 +44,5 @@ picture { to = "here" }
 ask(1, "MOUNT /loop 2 /loop"):answers "OK"
 ask(2, "MOUNT /loop 1 /loop"):answers "OK"
 ask(2, "RESOLVE /loop"):fails "ERR"
+
+-- Disagrees with --break labels-unchecked: NG-1

@@ -1,5 +1,10 @@
 -- The client resolves ftp.cs.vu.nl (Tanenbaum and van Steen, section 5.3.3). Iteratively it makes one round trip for
 -- each level. Recursively it makes one, and each server caches what it passes back, as in the textbook's table.
+-- On real nodes: LOCKSTEP_LAB=yes lockstep up --data lesson-data --fresh  # in another terminal
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL iterative-resolution SERVICE naming
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo MOUNT /nl 2
+-- On real nodes: redis-cli -p 7002 GROUP.ASK demo BIND /ftp 192.0.2.21
+-- On real nodes: redis-cli -p 7003 GROUP.ASK demo RESOLVE ftp.nl  # prints 192.0.2.21
 scenario "iterative and recursive name resolution"
 chapter "naming"
 covers "NM-9 NM-10"

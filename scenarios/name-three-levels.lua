@@ -2,6 +2,7 @@
 -- so a resolver keeps where they lead. Its first name costs a question at each level. For the next name in that
 -- department it asks only the department's server, and the few servers at the top are spared. The script
 -- examples/three_levels.sh builds the three levels from real clusters, each with a lifetime of its own for caches.
+-- Keywords: name-space implementation, size scalability, geographical scalability, client-side caching
 scenario "three levels of a name space: caches keep the load from the top"
 chapter "naming"
 covers "NM-11"

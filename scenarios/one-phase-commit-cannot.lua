@@ -1,5 +1,6 @@
 -- The coordinator says DO and asks nobody. While all hold the same they can, or cannot, alike. Then P3 restarts with
 -- empty books: it cannot pay out, has no message to say so, and the others have paid (AC1, and AC3 with it).
+-- Keywords: distributed commit
 scenario "one-phase commit: a participant that cannot do it has no way to say so"
 chapter "commit"
 covers "DC-1"

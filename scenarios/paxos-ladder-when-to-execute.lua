@@ -1,6 +1,7 @@
 -- When may a server execute an operation? If the leader does so alone, it answers for an operation that no other server
 -- has, and that dies with it. If it waits for all the others, one slow server stops everybody. Paxos waits for a
 -- majority: any later majority has a member that knows of the operation (Lamport 2001, 2.2).
+-- Keywords: realistic consensus, adapted fundamental rule, two servers and one crash, three servers and two crashes
 scenario "towards Paxos: execute at once, after all have learned, or after a majority has"
 chapter "agreement"
 covers "AG-3"

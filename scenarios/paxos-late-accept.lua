@@ -1,6 +1,7 @@
 -- A proposal of the old leader that was on its way for long arrives after the takeover. It carries
 -- its ballot, everybody has promised a higher one, and so it is refused (P1a, Lamport 2001, 2.2). Accepted, it would
 -- replace what was chosen in that slot since.
+-- Keywords: false crash detections
 -- Disagrees with --break accept-lower-ballot: NACK
 scenario "a late proposal of an old leader is refused"
 chapter "agreement"

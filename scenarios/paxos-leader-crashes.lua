@@ -2,7 +2,12 @@
 -- have it. Whoever comes next asks a majority. What a majority accepted is among what it hears of and stays; what
 -- only the dead leader has is not, and is as if it had never been; of what lies between it takes over what it hears
 -- of.
+-- Keywords: crash after executing, crash after sending ACCEPT
 -- Disagrees with --break choose-own-value: GET x
+-- On real nodes: lockstep up --data lesson-data --fresh --protocol paxos  # in another terminal
+-- On real nodes: redis-cli -p 7001 SET x kept  # prints OK
+-- On real nodes: kill -9 $(lockstep status -p 7001 | awk '$5 == "leader" { print $3 }')
+-- On real nodes: redis-cli -p 7001 GET x  # prints kept
 scenario "the leader crashes at each point of a proposal"
 chapter "agreement"
 covers "AG-3 AG-5"

@@ -1,6 +1,7 @@
 -- The leader executes only when it has learned of an acceptance, and sends what got lost
 -- again, in the same slot and ballot. Whether the proposal or what was said of it is lost makes no difference to the
 -- group, and none to the client but time: each command is executed once.
+-- Keywords: Paxos organization, handling lost messages
 scenario "a proposal is lost, an acceptance is lost: both commands are executed once"
 chapter "agreement"
 covers "AG-3 AG-5"

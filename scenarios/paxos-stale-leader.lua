@@ -1,6 +1,7 @@
 -- False detection: the leader is slow to be heard, not dead, and another takes over. The promises of phase 1 shut the
 -- old one out: its proposals are refused, and a read that it is asked for finds no majority to confirm it (Lamport
 -- 2001, 2.2; MPX-4). The takeover is that phase 1: what the old leader proposed is chosen first.
+-- Keywords: outstanding operations, explicit leadership takeover
 -- Disagrees with --break read-without-round: GET x
 scenario "a leader that is taken for dead can neither choose nor serve reads any more"
 chapter "agreement"

@@ -1,6 +1,11 @@
 -- With two servers a majority is both: when either is away, or only seems to be,
 -- nothing is decided. If the survivor went on alone, so might the other one, and they would disagree.
+-- Keywords: required number of servers
 -- Disagrees with --break quorum-too-small: PAX-D
+-- On real nodes: lockstep up --data lesson-data --fresh --no-restart --protocol paxos --nodes 2  # in another terminal
+-- On real nodes: redis-cli -p 7001 SET x old  # prints OK
+-- On real nodes: kill -9 $(cat lesson-data/node-2/lock)
+-- On real nodes: redis-cli -p 7001 SET x new  # prints CLUSTERDOWN
 scenario "two servers of which one is suspected: neither goes on alone"
 chapter "agreement"
 covers "AG-3"

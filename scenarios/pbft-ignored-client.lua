@@ -1,7 +1,6 @@
 -- A primary that never orders what comes from one node (Castro and Liskov 1999, 4.4). That node sends its requests to
 -- all replicas, so the backups wait for them too; when their patience is over they change the view, and the next
 -- primary orders the request. The primary's other clients were served in the meantime.
--- Disagrees with --break view-change-without-certificates: never S2 sends NEW_VIEW
 scenario "a primary that ignores a client loses its office"
 chapter "agreement"
 covers "AG-9"
@@ -29,3 +28,5 @@ wait "S2 notes NEW VIEW"
 ignored:answers "OK"
 picture { to = "here" }
 ask("S4", "GET x"):answers "ignored"
+
+-- Disagrees with --break view-change-without-certificates: never S2 sends NEW_VIEW

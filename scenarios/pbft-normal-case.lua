@@ -1,8 +1,12 @@
 -- Castro and Liskov's figure 1 (OSDI 1999): four replicas of which one is silent. The primary gives the request a
 -- number (PRE-PREPARE), the backups say what they heard (PREPARE), all say that enough heard the same (COMMIT), and
 -- execute. Nobody commits before 2k backups have prepared, nor executes before 2k+1 members have committed.
+-- Keywords: permissioned blockchains
 -- Disagrees with --break no-prepare-phase: never S2 sends COMMIT
 -- Disagrees with --break commit-quorum-2k: never S2 delivers
+-- On real nodes: lockstep up --data lesson-data --fresh --no-restart --protocol pbft --nodes 4  # in another terminal
+-- On real nodes: kill -9 $(cat lesson-data/node-4/lock)
+-- On real nodes: redis-cli -p 7001 SET x 1  # prints OK
 scenario "three phases order a request, though one of four replicas says nothing"
 chapter "agreement"
 covers "AG-9"

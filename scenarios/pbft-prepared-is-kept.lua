@@ -2,6 +2,7 @@
 -- the COMMITs and executes; then the primary falls silent, and claims in its VIEW-CHANGE that null requests had
 -- prepared. The others have number 2 prepared, and say so: the new view gives it to the same request. Number 3, which
 -- nobody had prepared, becomes a null request, so that number 4 can execute.
+-- Keywords: the primary fails
 -- Disagrees with --break view-change-without-certificates: never S2 sends NEW_VIEW
 scenario "a request that one replica executed keeps its number in the next view, and a hole is filled"
 chapter "agreement"

@@ -1,7 +1,6 @@
 -- Three replicas cannot mask one that lies: 3k+1 are needed (Bracha and Toueg 1985; Castro and Liskov 1999, section 3).
 -- With three, two are a quorum, and two quorums may have nobody but the liar in common: it gives one number to one
 -- request before S2 and to another before S3, and both commit what they heard. Four lose a view, and nothing else.
--- Disagrees with --break no-prepare-phase: PBFT-1
 scenario "three replicas with one traitor are not safe, four are"
 chapter "agreement"
 covers "AG-9"
@@ -21,3 +20,5 @@ wait "S3 has view=2 executed>=1"
 lied_to(3)
 violates "PBFT-1"
 wait { "S2 stores PREPARED", "S3 stores PREPARED" }
+
+-- Disagrees with --break no-prepare-phase: PBFT-1

@@ -1,6 +1,5 @@
 -- Every third heartbeat from P2 is lost, and none from P3. P1 learns to wait longer for P2, and for P2 alone; when both
 -- crash it suspects P3 first (Hayashibara, Defago, Yared and Katayama 2004).
--- Disagrees with --break tail-by-subtraction: P1 has suspects=3
 scenario "the timeout follows the intervals that were seen"
 chapter "detectors"
 covers "FD-4"
@@ -26,3 +25,5 @@ crash("P2")
 crash("P3")
 wait("P1 has suspects=3", "220ms")
 wait("P1 has suspects=2,3", "150ms")
+
+-- Disagrees with --break tail-by-subtraction: P1 has suspects=3

@@ -1,7 +1,6 @@
 -- An accrual detector gives a number and no verdict, so each of its users can choose how sure it wants to be. Here a
 -- router avoids a member from φ = 5 on, which is cheap to undo, and the membership evicts it at φ = 10, which is not.
 -- A short silence passes only the first threshold, and a crash passes both (Hayashibara et al. 2004).
--- Disagrees with --break tail-by-subtraction: FD-C
 scenario "one detector, two thresholds: avoid at 5, evict at 10"
 chapter "detectors"
 covers "FD-4"
@@ -30,3 +29,5 @@ wait("P1 notes avoids with value=2", "1s")
 expect "P1 has evicted=none"
 wait("P1 notes evicts with value=2", "1s")
 expect "P1 has avoided=2 evicted=2 phi2>=10"
+
+-- Disagrees with --break tail-by-subtraction: FD-C

@@ -1,6 +1,11 @@
 -- P2 has not crashed. Its answers merely take longer than the 100 ms that are allowed, and so it is suspected: no
 -- answer in time does not mean that a process has failed (van Steen and Tanenbaum, chapter 8, failure detection).
+-- Keywords: probes, timeout mechanism, failure detection module, process resilience and failure detection
 -- Disagrees with --break no-allowance: FD-A
+-- On real nodes: LOCKSTEP_DETECTOR=ping lockstep up --data lesson-data --fresh  # in another terminal
+-- On real nodes: kill -STOP $(cat lesson-data/node-3/lock)
+-- On real nodes: lockstep status -p 7001  # prints suspected by 1
+-- On real nodes: kill -CONT $(cat lesson-data/node-3/lock)
 scenario "a member that is merely slow is taken for dead"
 chapter "detectors"
 covers "FD-1 FM-4"

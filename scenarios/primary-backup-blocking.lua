@@ -1,6 +1,11 @@
 -- A backup forwards a write to the primary. A blocking primary answers when all backups have the write. A non-blocking
 -- one answers two delays sooner, so if it crashes before its UPDATE arrives, an acknowledged write is lost (Budhiraja,
 -- Marzullo, Schneider and Toueg 1993).
+-- On real nodes: LOCKSTEP_LAB=yes lockstep up --data lesson-data --fresh --no-restart  # in another terminal
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL primary-backup PREFIX demo: WITH blocking yes
+-- On real nodes: redis-cli -p 7002 SET demo:x a  # prints OK
+-- On real nodes: kill -9 $(cat lesson-data/node-1/lock)
+-- On real nodes: redis-cli -p 7003 GET demo:x  # prints a
 scenario "primary-backup: a blocking write survives its primary, and a non-blocking one need not"
 chapter "replication"
 covers "REP-1"

@@ -1,6 +1,7 @@
 -- A blocking primary waits for every backup of its view, so a backup that crashes holds up all writes. The primary must
 -- not just stop waiting, since that backup could later take over without the write. It begins a new epoch, in which a
 -- majority agrees on a view without the backup. When the backup returns, it catches up.
+-- Disagrees with --break silent-drop: TAKEOVER
 scenario "primary-backup: a silent backup is dropped by a new view, and not by a timeout alone"
 chapter "replication"
 covers "REP-1"

@@ -2,6 +2,8 @@
 -- packets, and here it loses one. The transport layer sends that segment again, and passes on bytes in their order. The
 -- middleware finds the end of the message in those bytes, and confirms it. The application sees one message and no
 -- loss. The OSI model has seven such layers; the physical and the data link layer lie below what is simulated.
+-- Keywords: TCP, UDP, low-level layers, Internet protocols
+-- Disagrees with --break read-is-message: SK-1
 scenario "layered protocols: the network loses a packet, and the application sees one whole message"
 chapter "messaging"
 covers "CM-1"

@@ -1,6 +1,12 @@
 -- A queue makes communication persistent: the producer's PUT returns when the message is stored, and the consumer may
 -- come later, even after the node that took it has crashed. POLL never waits, GET waits for a message, and NOTIFY tells
 -- that there is one without taking it.
+-- Keywords: IBM Websphere, persistent asynchronous communication
+-- On real nodes: lockstep up --data lesson-data --fresh --no-restart  # in another terminal
+-- On real nodes: redis-cli -p 7002 QUEUE.POLL jobs  # prints nil
+-- On real nodes: redis-cli -p 7001 QUEUE.PUT jobs first
+-- On real nodes: kill -9 $(cat lesson-data/node-1/lock)
+-- On real nodes: redis-cli -p 7002 QUEUE.GET jobs  # prints first
 scenario "a message queue: put, get, poll and notify, across a crash"
 chapter "messaging"
 covers "CM-3"

@@ -1,6 +1,10 @@
 -- A worker takes a job, and dies between its two remaining steps. If it acknowledges first, the job is never done. If
 -- it works first, the job comes again when the lease ends, and is done twice. Only one transaction for the work and the
 -- acknowledgement makes it exactly once.
+-- On real nodes: lockstep up --data lesson-data --fresh  # in another terminal
+-- On real nodes: redis-cli -p 7001 QUEUE.PUT jobs bill
+-- On real nodes: redis-cli -p 7001 QUEUE.GET jobs LEASE 1000  # prints bill
+-- On real nodes: redis-cli -p 7002 QUEUE.GET jobs  # prints bill, which nobody has acknowledged
 scenario "acknowledging before the work loses a job, and after it repeats one"
 chapter "messaging"
 covers "CM-3 RPC-3"

@@ -2,6 +2,7 @@
 -- own half, and both store version 1. Readers then cannot tell which value is the newer (Gifford 1979). With W = 7 one
 -- server is asked by both, and the second writer must wait for it. This script is a model of voting with locks, since
 -- lockstep refuses a group in which 2W is not more than N.
+-- Keywords: conflicting operations, read-write conflict
 scenario "read seven and write six of twelve: a write-write conflict (a model)"
 chapter "replication"
 covers "REP-4"

@@ -2,6 +2,10 @@
 -- leader must have it (Ongaro 2014, 3.6: leader completeness) and commits it with an entry of its own term. S4,
 -- which took the command from a client, hands it in again under the same number: it stands in the log twice and
 -- executes once (6.3).
+-- On real nodes: lockstep up --data lesson-data --fresh  # in another terminal
+-- On real nodes: redis-cli -p 7001 INCR n  # prints 1
+-- On real nodes: kill -9 $(lockstep status -p 7001 | awk '$5 == "leader" { print $3 }')
+-- On real nodes: redis-cli -p 7001 GET n  # prints 1
 scenario "the leader crashes when a majority has the entry: it survives, and executes once"
 chapter "agreement"
 covers "AG-6"

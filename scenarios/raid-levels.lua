@@ -1,6 +1,7 @@
 -- Six disks are striped (level 0), mirrored (1), given one or two rotating parities (5 and 6), or striped over mirrored
 -- pairs (10). The table tries every loss of disks. It also cuts the power between the write of a block and that of its
 -- parity. A later rebuild then returns data that nobody wrote. That is the write hole, and a journal closes it.
+-- Keywords: RAID-0, RAID-1, RAID-5, RAID-6, RAID-10
 scenario "RAID levels: what each survives, and the write hole"
 chapter "redundancy"
 covers "RED-4"

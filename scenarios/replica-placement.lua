@@ -1,6 +1,7 @@
 -- Where should two replicas stand? The greedy method takes the best single site, and then the site that helps most
 -- beside it (Qiu, Padmanabhan and Voelker 2001). Here the middle is the best single site, but the best two are the
 -- ends.
+-- Keywords: replica management, primary servers, logical organization of replicas
 scenario "placing replicas one by one is quick, and can miss the best choice"
 chapter "replication"
 covers "REP-6"

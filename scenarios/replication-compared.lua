@@ -1,5 +1,6 @@
 -- The stronger the consistency, the longer a write waits. A quorum register waits for two round trips, a primary for
 -- one or two, and a causal memory for none. Each protocol runs with 3, 5 and 8 members, and its messages are counted.
+-- Keywords: performance and scalability, weak and strict consistency
 scenario "what a write and a read cost under each way to replicate"
 chapter "replication"
 covers "REP-1 REP-2 REP-3 REP-4 REP-5"

@@ -2,6 +2,7 @@
 -- again (selective repeat). One that has no buffer discards them, so the sender repeats all from the gap on
 -- (go-back-N). The first costs memory at the receiver, and the second costs bandwidth (Tanenbaum and Wetherall,
 -- "Computer networks").
+-- Keywords: retransmission, reliable communication, frame numbering, packet loss
 -- Disagrees with --break deliver-on-arrival: RM-1
 scenario "resending only the lost frame, or the last N"
 chapter "multicast"

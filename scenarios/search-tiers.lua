@@ -1,5 +1,6 @@
 -- The five ways to divide an application between a client and a server (Tanenbaum and van Steen, section 2.2.1). Each
 -- gets a bad query and then the same good one twice. The more the client does, the less the server must.
+-- Keywords: client-server organizations, user-interface level, processing level, data level, Internet search engine
 scenario "five ways to cut an application into two tiers"
 chapter "architecture"
 covers "AR-2"

@@ -1,5 +1,6 @@
 -- A's request is slow, and B's comes right after it (Tanenbaum and van Steen, section 3.4.1). Both servers give the
 -- same answers, but the iterative one keeps B waiting.
+-- Keywords: organization of servers
 scenario "an iterative and a concurrent server"
 chapter "architecture"
 covers "AR-3"

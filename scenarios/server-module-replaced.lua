@@ -1,7 +1,13 @@
 -- The server's table of open files is replaced while a request uses it (Tanenbaum and van Steen, section 2.3.2). The
 -- replacement waits for that request, a new one waits for the replacement, and both clients keep their open files.
+-- Keywords: computational reflection, component-based design, separation of concerns
 -- Disagrees with --break replaces-at-once: REPLACE array
 -- Disagrees with --break state-dropped: MOD-1
+-- On real nodes: LOCKSTEP_LAB=yes lockstep up --data lesson-data --fresh  # in another terminal
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL file-server SERVICE shapes
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo OPEN 40
+-- On real nodes: redis-cli -p 7002 GROUP.ASK demo REPLACE array
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo READ  # prints 40
 scenario "a module is replaced while the server runs"
 chapter "architecture"
 covers "AR-10"

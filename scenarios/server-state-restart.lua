@@ -1,5 +1,6 @@
 -- A server restarts between two reads (Tanenbaum and van Steen, section 3.4.1). A stateless one has nothing to lose,
 -- and is always slow. Soft state costs one slow read. A stateful server is fast, but its client must recover.
+-- Keywords: prefetching
 -- Disagrees with --break handle-unchecked: saw: 0
 scenario "stateless, soft-state and stateful servers across a restart"
 chapter "architecture"

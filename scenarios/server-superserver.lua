@@ -1,6 +1,7 @@
 -- A superserver listens in place of a server that is not running, as inetd and systemd do. The first request makes it
 -- start the server, and requests that come meanwhile wait and are not lost. Later ones are quick. A server that has
 -- been idle for a while ends, so a service that nobody uses costs nothing.
+-- Keywords: ports
 scenario "a superserver starts the server for its first request"
 chapter "architecture"
 covers "AR-4"

@@ -1,6 +1,9 @@
 -- A server with two worker threads gets three requests. The threads share what belongs to the process, here the table
 -- of open files. Each has its own request and its own progress, so one can wait for the disk while the other answers.
 -- The third request waits for a free thread. On a real node, ps -L shows the threads of one process.
+-- Keywords: virtual processors, context switching, address space, per thread items
+-- On real nodes: lockstep up --data lesson-data --fresh  # in another terminal
+-- On real nodes: ps -L -p $(cat lesson-data/node-1/lock)  # prints LWP, the number of each thread
 scenario "threads share the open files, and each keeps its own request"
 chapter "architecture"
 covers "AR-8 AR-3"

@@ -1,5 +1,6 @@
 -- A sender can wait until its message is submitted, until it is delivered, or until it is processed (Tanenbaum and van
 -- Steen, section 4.1.2). The message takes two segments, and the receiver must read both before it has anything.
+-- Keywords: client/server, request submission, request delivery, places for synchronization
 -- Disagrees with --break read-is-message: SK-1
 -- Disagrees with --break ack-is-processing: 2 sends PROCESSED; saw: never
 scenario "the three points at which a sender can be synchronised"

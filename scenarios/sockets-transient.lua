@@ -1,6 +1,15 @@
 -- The life of a connection (Tanenbaum and van Steen, section 4.3.1), and what its end says. Sockets are transient: a
 -- message that was acknowledged dies with the receiver, and the sender cannot tell whether it was processed.
+-- Keywords: connection-oriented, communication endpoint, Berkeley socket interface,
+-- Keywords: transient versus persistent communication
 -- Disagrees with --break close-is-success: saw: OK
+-- On real nodes: LOCKSTEP_LAB=yes lockstep up --data lesson-data --fresh  # in another terminal
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL sockets SERVICE shapes
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo CONNECT 2  # prints REFUSED
+-- On real nodes: redis-cli -p 7002 GROUP.ASK demo LISTEN
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo CONNECT 2  # prints OK
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo SEND hello processing
+-- On real nodes: redis-cli -p 7002 GROUP.ASK demo RECEIVED  # prints hello
 scenario "a connection, and what its end says"
 chapter "messaging"
 covers "CM-1"

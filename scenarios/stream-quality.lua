@@ -2,6 +2,8 @@
 -- at the receiver removes jitter. Interleaving turns a burst of losses into small gaps, which parity can fill.
 -- Timestamps or multiplexing keep two substreams synchronised. With --output DIR the command writes what one would
 -- hear.
+-- Keywords: isochronous, MPEG, audio, video, stream-oriented communication, continuous media, transmission modes,
+-- Keywords: complex stream, enforcing QoS, bit rate, end-to-end delay, differentiated services, stream management
 scenario "six remedies for a stream: bucket, priority, jitter buffer, interleaving, parity and timestamps"
 chapter "messaging"
 covers "CM-5"

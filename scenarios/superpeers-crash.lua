@@ -1,5 +1,6 @@
 -- P1 takes two peers, so it promotes P2, and the two serve the other four (Tanenbaum and van Steen, figure 2-12). A
 -- search goes by way of both. When P2 fails, its peers attach elsewhere, and their keys are indexed and found again.
+-- Keywords: superpeer network
 -- Disagrees with --break no-reattach: peers=1
 scenario "superpeers: a search, and the failure of a superpeer"
 chapter "naming"

@@ -1,6 +1,7 @@
 -- For a second P5 hears nothing, and accuses the healthy, whose objections do not reach it. Under plain SWIM it takes
 -- them for dead. Under Lifeguard it notices that its helpers are silent too, and that nobody confirms what it says
 -- (Dadgar, Phillips and Currey 2018).
+-- Disagrees with --break no-confirmations: P5 notes suspects
 scenario "one ill member takes the healthy for dead, unless it doubts itself"
 chapter "detectors"
 covers "FD-6"

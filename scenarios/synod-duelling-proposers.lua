@@ -3,6 +3,7 @@
 -- for as long as one looks (Lamport 2001, 2.4; Fischer, Lynch and Paterson 1985). If each waits for a drawn time,
 -- whose bound doubles with every refusal, one of them soon has the time that it needs, even where what is proposed
 -- is always late.
+-- Keywords: progress, liveness
 -- Disagrees with --break no-back-off: P1 notes decided
 scenario "two proposers take each other's ballots for ever, unless they back off"
 chapter "agreement"

@@ -1,6 +1,7 @@
 -- Courses print a table for timeouts: who is READY aborts, who is in PRECOMMIT commits. That is right for two sites
 -- only. Here the coordinator dies when 0, 1, … n of its n participants have PREPARE_COMMIT: by the table n-1 of these
 -- n+1 runs end both ways, with no message late. With the termination protocol of Skeen 1981 none does.
+-- Disagrees with --break timeout-table: AC1
 scenario "the table of timeouts splits the outcome, and the termination protocol does not"
 chapter "commit"
 covers "DC-4"

@@ -2,7 +2,14 @@
 -- every voter. A part may be stuck in each stage, and the output is still right. A stuck voter spoils only its own
 -- lane, and the next stage outvotes it. A single voter would be the one part that nothing protects.
 -- Each member is one lane of the circuit.
+-- Keywords: triplicated voter, masking of faults and failures
 -- Disagrees with --break own-lane-believed: INPUT 5 with 47
+-- On real nodes: LOCKSTEP_LAB=yes lockstep up --data lesson-data --fresh  # in another terminal
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL tmr-circuit SERVICE shapes
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo STICK device 1
+-- On real nodes: redis-cli -p 7002 GROUP.ASK demo STICK device 2
+-- On real nodes: redis-cli -p 7003 GROUP.ASK demo STICK device 3
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo INPUT 5  # prints 47, which is right
 scenario "triple modular redundancy: why the voters are tripled too"
 chapter "redundancy"
 covers "RED-6"

@@ -3,6 +3,11 @@
 -- the queue only with the end of its transaction, so a crash of the monitor neither loses nor repeats it.
 -- Disagrees with --break dequeued-early: 1 has queue=2
 -- Disagrees with --break commit-repeated: MON-1
+-- On real nodes: LOCKSTEP_LAB=yes lockstep up --data lesson-data --fresh  # in another terminal
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL tp-monitor SERVICE shapes
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo TRANSFER 2 3 30  # prints 1, the request's number
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo RESULT 1  # prints committed
+-- On real nodes: redis-cli -p 7003 GROUP.ASK demo BALANCE  # prints 130
 scenario "a TP monitor queues requests, and runs each once over its servers"
 chapter "transactions"
 covers "TX-3"

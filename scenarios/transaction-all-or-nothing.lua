@@ -1,6 +1,8 @@
 -- A transfer takes from one account and gives to another, and each step is a record in the log. The server crashes at
 -- each of them in turn, once just before the record reaches the disk and once just after. The money is never half
 -- moved. One record makes the difference: the transfer has happened if and only if that of the commit is on the disk.
+-- Keywords: atomic, isolated, durable, BEGIN_TRANSACTION, END_TRANSACTION, ABORT_TRANSACTION,
+-- Keywords: transaction processing systems, distributed information system
 scenario "a crash at each record of a transaction leaves all or nothing"
 chapter "transactions"
 covers "TX-1"

@@ -1,6 +1,10 @@
 -- A trip is booked in parts, each a transaction inside the whole. A part that fails is undone alone, and another can
 -- take its place. A part that commits only hands its changes to its parent: nobody else sees them yet, and they are
 -- undone if the parent aborts. Only the outermost commit is durable.
+-- On real nodes: lockstep up --data lesson-data --fresh  # in another terminal
+-- On real nodes: redis-cli -p 7001 SET rooms 3
+-- On real nodes: printf '%s\n' TX.BEGIN TX.BEGIN 'DECR rooms' TX.COMMIT TX.ABORT | redis-cli -p 7001  # prints 2
+-- On real nodes: redis-cli -p 7001 GET rooms  # prints 3, since the parent has aborted
 scenario "nested transactions: a child aborts, another commits, and the parent has the last word"
 chapter "transactions"
 covers "TX-2"

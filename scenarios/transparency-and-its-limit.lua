@@ -2,6 +2,15 @@
 -- increment at once and neither update is lost, which hides concurrency. The leader crashes and the answers go on,
 -- which hides a failure. With a second crash nothing can be hidden any more. examples/transparencies.py tests all seven
 -- kinds.
+-- Keywords: DS goals, resource sharing, access transparency, migration transparency, relocation transparency,
+-- Keywords: single coherent system
+-- On real nodes: lockstep up --data lesson-data --fresh --no-restart  # in another terminal
+-- On real nodes: redis-cli -p 7001 SET n 10
+-- On real nodes: redis-cli -p 7003 GET n  # prints 10
+-- On real nodes: kill -9 $(cat lesson-data/node-1/lock)
+-- On real nodes: redis-cli -p 7002 GET n  # prints 10
+-- On real nodes: kill -9 $(cat lesson-data/node-3/lock)
+-- On real nodes: redis-cli -p 7002 GET n  # prints CLUSTERDOWN
 scenario "what a replicated server hides from its clients, and what it cannot"
 chapter "architecture"
 covers "TR"

@@ -1,6 +1,7 @@
 -- The Clayton tunnel, 1861. The semaphore jams, and a second train gets in before the signalman has raised his flag. He
 -- asks whether the train is out and means the second. His colleague sees the first come out and says that the tunnel
 -- is clear. Both are right, and the third train runs into the second. With a number in each telegram it waits.
+-- Keywords: telegraph, TRAIN-IN-TUNNEL, signal man, noncomputer-based distributed systems
 -- Disagrees with --break telegrams-unnumbered: COR-1
 scenario "the tunnel: an answer must say which train it means"
 chapter "calls"

@@ -2,6 +2,12 @@
 -- outlives its writer, RD leaves it there, and of two that wait in IN exactly one takes it.
 -- Disagrees with --break removes-late: TS-1
 -- Disagrees with --break waiters-not-woken: TS-4
+-- On real nodes: LOCKSTEP_LAB=yes lockstep up --data lesson-data --fresh --no-restart  # in another terminal
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL tuple-space SERVICE shapes
+-- On real nodes: redis-cli -p 7001 GROUP.ASK demo OUT job 7
+-- On real nodes: kill -9 $(cat lesson-data/node-1/lock)
+-- On real nodes: redis-cli -p 7003 GROUP.ASK demo RD job '?'  # prints job 7
+-- On real nodes: redis-cli -p 7003 GROUP.ASK demo IN job '?'  # prints job 7
 scenario "a tuple space: out, rd and in"
 chapter "architecture"
 covers "AR-1"

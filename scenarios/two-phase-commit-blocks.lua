@@ -1,6 +1,7 @@
 -- The coordinator dies when every participant has promised. Who is READY may neither commit nor abort by itself, and
 -- the others know no more: all are blocked until the coordinator is back, whose log says what it decided. Skeen
 -- 1981; Bernstein, Hadzilacos and Goodman 1987, 7.4.
+-- Keywords: blocking commit protocol
 -- Disagrees with --break decide-alone: blocked: asks for the decision
 scenario "the coordinator crashes with all participants READY: they block, and its log decides"
 chapter "commit"

@@ -1,6 +1,8 @@
 -- The coordinator dies at each step, under each variant. Until its commit is on disk a restart aborts, and from then
 -- on it commits. Meanwhile the others are blocked exactly if all are READY (Bernstein, Hadzilacos and Goodman 1987,
 -- 7.4; Mohan, Lindsay and Obermarck 1986).
+-- Keywords: 2PC failing coordinator
+-- Disagrees with --break send-before-decision-stored: AC2
 scenario "the coordinator crashes at each step: its log decides, and only those who are all READY wait for it"
 chapter "commit"
 covers "DC-2"

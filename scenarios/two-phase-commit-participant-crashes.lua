@@ -1,6 +1,7 @@
 -- A participant dies at each step, under each variant. Before its READY is on disk its vote is missed, and all abort.
 -- From then on it comes back READY or decided, and does what the others did, once (Bernstein, Hadzilacos and Goodman
 -- 1987, 7.4).
+-- Keywords: temporary workspaces, two-phase commit recovery, 2PC failing participant
 scenario "a participant crashes at each step: it aborts the transaction before READY is stored, and follows it after"
 chapter "commit"
 covers "DC-2"

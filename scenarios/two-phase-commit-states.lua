@@ -1,6 +1,7 @@
 -- The two state machines of two-phase commit, drawn from the tables that the members run on. The runs below make each
 -- move. Look at READY: both outcomes are one step away, so a participant that waits there cannot tell which one the
 -- others have taken. That is why the protocol can block (Skeen 1981).
+-- Keywords: two-phase commit FSMs, coordinator blocked in WAIT, participant blocked in INIT
 scenario "the state machines of two-phase commit"
 chapter "commit"
 covers "DC-2"

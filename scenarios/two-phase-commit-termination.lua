@@ -2,6 +2,7 @@
 -- on Q's state. The picture is the table that the members go by, and each run below tries one row. A Q that has not
 -- voted must abort for good before it says so, or a late request could still make it vote for the commit (Bernstein,
 -- Hadzilacos and Goodman 1987, 7.4).
+-- Keywords: DECISION_REQUEST, NEED_DECISION, 2PC decision request handler
 -- Disagrees with --break decide-alone: AC1
 -- Disagrees with --break init-answers-abort-without-moving: P3 stores ABORT
 scenario "what a READY participant does for each state of another"

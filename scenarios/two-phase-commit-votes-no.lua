@@ -1,6 +1,7 @@
 -- Two coordinators ask at the same time. Each takes part in its own transaction and so votes no to the other's, and
 -- P3 takes up the one that reaches it first and votes no to the other: both abort, also where READY was already
 -- promised (Gray 1978, 5.8.3.3; a member here prepares one transaction at a time).
+-- Keywords: VOTE_ABORT, GLOBAL_ABORT
 scenario "one no is enough: two transactions meet, and both abort everywhere"
 chapter "commit"
 covers "DC-2"

@@ -1,5 +1,6 @@
 -- A multicast whose sender dies half way is delivered by all survivors or by none, and before the view that leaves the
 -- sender out (Birman and Joseph 1987). The sender comes back as a new member, which hears only what follows its view.
+-- Keywords: virtually synchronous, view change, reliable atomic multicast, less simple reliable group communication
 scenario "a message of a member that crashes reaches all or none"
 chapter "multicast"
 covers "MC-5 MC-6"

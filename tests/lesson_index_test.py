@@ -1,14 +1,15 @@
 #!/usr/bin/python3
 # test: quick computes
-# test: extra unsanitized --real
+# test: long unsanitized --real
 """The index of lessons: nothing of the course lacks a lesson, searches find them, the site is whole, and the commands
 that it prints work.
 
     lesson_index_test.py [--real] [--all]
 
---real types the commands for real nodes that share a cluster. With --all it types those for the others too, and
-without --real, --all writes the whole site and runs each command that breaks a lesson.
+--real types the commands for real nodes instead. --all writes the whole site, and runs each command that breaks a
+lesson.
 """
+import concurrent.futures
 import html.parser
 import os
 import re
@@ -27,8 +28,6 @@ from support.waiting import until
 
 ALL = "--all" in sys.argv
 SCRIPTS = {path.stem: path.read_text(encoding="utf-8") for path in sorted(Path(SOURCE, "scenarios").glob("*.lua"))}
-# The index has no commands for these on real nodes.
-ONLY_SIMULATED = {"fuse"}
 ENVIRONMENT = {**os.environ, "PATH": f"{os.path.dirname(PROGRAM)}:{os.environ['PATH']}", "LOCKSTEP_LOG_SIZE": "16mb"}
 
 
@@ -136,6 +135,38 @@ class Index(InFolder):
             self.assertIn("no lesson has", lockstep("lessons", words, status=1))
         self.assertIn("lockstep run handoff --break bytes-dropped", lockstep("lessons", "handoff"))
 
+    def test_terms_of_the_lectures(self):
+        """A lesson that has all its terms at once has each of them, so only a miss needs a search for each."""
+        text = Path(SOURCE, "tests/lecture_terms.txt").read_text(encoding="utf-8").replace("\n    ", " ")
+        rows = [(name, terms.split("; ")) for name, terms in re.findall(r"^([\w-]+): (.*)$", text, re.M)]
+        self.assertEqual(len(rows), len(re.findall(r"^[^#]", text, re.M)))
+
+        def finds(name, *terms):
+            done = subprocess.run([PROGRAM, "lessons", *terms], capture_output=True, text=True, check=False)
+            return f"\n  {name}  " in done.stdout
+
+        self.assertEqual([(name, [term for term in terms if not finds(name, term)])
+                          for name, terms in rows if not finds(name, *terms)], [])
+
+    def test_spelling_and_fillers(self):
+        self.script("one", "-- The writer's cache is synchronised.\n-- Keywords: policy\n-- Keywords: read-write\n")
+        self.script("two", "-- A problem.\n")
+        for words, names in [("1. Synchronized caches (2)", ["one"]), ("writer’s policies", ["one"]),
+                             ("overview of read–write – basics", ["one"]), ("the problem of caches", ["one"]),
+                             ("problem", ["two"])]:
+            self.assertEqual(found("--folder", self.folder, words), names, words)
+        for words in "overview", "–", "write-read", "cache of nothing":
+            lockstep("lessons", "--folder", self.folder, words, status=1)
+        self.assertNotIn("policy", lockstep("lessons", "--folder", self.folder, "one"))
+
+    def test_only_a_script_offers_commands(self):
+        body = 'group { protocol = "raft" }\n-- Disagrees with --break vote-any-log: RAFT-3\n'
+        self.script("it", body)
+        self.assertNotRegex(lockstep("lessons", "--folder", self.folder), "Break it|On real nodes")
+        self.script("it", "-- Disagrees with --break vote-not-stored: RAFT-6\n-- On real nodes: lockstep up\n" + body)
+        self.assertRegex(lockstep("lessons", "--folder", self.folder),
+                         r"Break it:\n.* --break vote-not-stored .*\n\nOn real nodes:\n  lockstep up\n$")
+
     def test_bad_input(self):
         self.assertIn("has no scenario", lockstep("lessons", "--folder", self.folder, status=1))
         self.assertIn("No such file", lockstep("lessons", "--folder", self.folder / "none", status=1))
@@ -156,13 +187,13 @@ class Site(InFolder):
             for name, page in pages.items():
                 self.assertIn(page.texts["story"][:30], SCRIPTS[name])
                 for command in (page.texts["run"] + page.texts.get("break", "")).splitlines():
-                    if command not in typed and (ALL or "mutants" not in command):
+                    if command not in typed:
                         typed.add(command)
                         self.assertEqual(shell(command, self.folder).returncode, "# disagrees" in command, command)
                 self.assertEqual((self.folder / f"{name}.svg").read_bytes(), page.path.with_suffix(".svg").read_bytes())
         domino = pages["checkpoints-domino"]
         self.assertIn("--break rollback-not-passed-on", domino.texts["break"])
-        self.assertIn("PROTOCOL independent-checkpoints", domino.texts["real"])
+        self.assertNotIn("real", domino.texts)
         self.assertIn("checkpoints-domino-1.html", [path.name for path in domino.files])
 
     def test_text_stays_text(self):
@@ -215,42 +246,58 @@ class Commands(InFolder):
         self.assertIn("64 commands", self.run_script(many, status=2))
 
 
-class RealNodes(InFolder):
-    def test_commands(self):
-        self.script("all", " ".join(f'"{name}"' for name in protocols()))
-        real = lockstep("lessons", "--folder", self.folder).partition("On real nodes:\n")[2]
-        clusters = {}  # the lines that follow each command that starts one
-        for block in real.split("\n\n"):
-            start, *lines = block.splitlines()
-            clusters.setdefault(start.split("#")[0].strip(), []).extend(lines)
-        self.assertEqual({name for name in protocols() if not re.search(rf"[ =]{name} ", real)}, ONLY_SIMULATED)
-        for start, lines in clusters.items():
-            if ALL or len(lines) > 50:
-                self.type_in(start, lines)
+class RealNodes(unittest.TestCase):
+    """Each lesson gets a cluster of its own. A comment `# prints WORDS` names words of the command's output, and
+    what follows a comma there is for the reader."""
 
-    def type_in(self, start, lines):
-        port = free_ports(5)
-        command = ["env", *shlex.split(start), "--port", str(port), "--no-http"]
-        with subprocess.Popen(command, cwd=self.folder, env=ENVIRONMENT, stdout=subprocess.PIPE, text=True) as cluster:
+    def test_commands(self):
+        names = [name for name, text in SCRIPTS.items() if "-- On real nodes: " in text]
+        self.assertIn("queue-primitives", names)
+        ports = [free_ports(10) for _ in names]
+        with concurrent.futures.ThreadPoolExecutor(4) as pool:
+            runs = [pool.submit(self.type_in, name, port) for name, port in zip(names, ports)]
+        for name, run in zip(names, runs):
+            with self.subTest(name):
+                run.result()
+
+    def type_in(self, name, port):
+        real = lockstep("lessons", name).partition("On real nodes:\n")[2]
+        start, *lines = re.sub(r"\b700(\d)\b", lambda node: str(port + int(node[1]) - 1), real).splitlines()
+        command = ["env", *shlex.split(start, comments=True), "--port", str(port), "--no-http"]
+        with tempfile.TemporaryDirectory() as folder, subprocess.Popen(
+                command, cwd=folder, env=ENVIRONMENT, stdout=subprocess.PIPE, text=True) as cluster:
             try:
                 self.assertIn("ready", cluster.stdout.readline())
                 for line in lines:
-                    line = re.sub(r"-p 700(\d)", lambda node: f"-p {port + int(node[1]) - 1}", line)
-                    self.type_line(line.replace("redis-cli", "redis-cli -e"))
+                    self.type_line(line, folder)
+                    if "GROUP.CREATE" in line:
+                        self.wait_for_group(line.split()[4], port)
             finally:
                 cluster.terminate()
 
-    def type_line(self, line):
-        """A person is slower than this test, so a node may not have heard of the group or its leader yet."""
-        def succeeds():
-            done = shell(line, self.folder)
-            assert done.returncode == ("# exit 1" in line), done.stdout + done.stderr
-            assert "suspect" not in line or "suspected by" in done.stdout, done.stdout
-            return [done.stdout]
+    def wait_for_group(self, group, port):
+        """A person is slower than this test, so that every node has heard of a new group before the next command."""
+        def runs_everywhere():
+            rows = [row.split() for row in lockstep("status", "-p", port).splitlines()]
+            nodes = [{row[0] for row in rows if row[3:4] == [each]} for each in (group, "default")]
+            return nodes[0] >= nodes[1]
 
-        answer, = until(line, succeeds, despite=AssertionError)
-        if ALL:
-            print(line.strip(), "->", answer[:70].split())
+        until(f"all nodes run {group}", runs_everywhere, despite=AssertionError)
+
+    def type_line(self, line, folder):
+        """The command is repeated while its answer is wrong, since the nodes may be between two leaders."""
+        wanted = re.search(r"# prints ([^,]+)", line)
+        as_on_a_terminal = line if " > " in line else line.replace("redis-cli", "redis-cli --no-raw")
+
+        def succeeds():
+            done = shell(as_on_a_terminal, folder)
+            if wanted:
+                assert re.search(rf"(?<![\w.]){re.escape(wanted[1])}\b", done.stdout), done.stdout + done.stderr
+            else:
+                assert done.returncode == 0 and "(error)" not in done.stdout, done.stdout + done.stderr
+            return True
+
+        until(line, succeeds, despite=AssertionError)
 
 
 if __name__ == "__main__":

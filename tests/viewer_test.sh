@@ -1,8 +1,9 @@
 #!/bin/sh
 # test: long unsanitized online
 # test: extra unsanitized online --lessons
+# test: long unsanitized online --paths
 # The page of --html in a headless chromium, with more than a hundred thousand events, and with a broken property.
-# With --lessons it is the site of the lessons instead.
+# With --lessons it is the site of the lessons instead, and with --paths its guided course and its search.
 #
 # playwright-core (tests/viewer/package.json and its lock file) is installed into the build directory at the first run.
 # Leaves screenshots there. Exit status 77: it cannot run here, and why.
@@ -11,6 +12,7 @@ set -eu
 program=${LOCKSTEP_PROGRAM:?}
 here="$LOCKSTEP_SOURCE/tests/viewer"
 work="$LOCKSTEP_BUILD/viewer-test"
+[ "${1:-}" != --paths ] || work="$work-paths" # it may run beside the others, and npm replaces its folder
 browser=${LOCKSTEP_CHROMIUM:-$(command -v chromium || true)}
 
 skip() {
@@ -32,6 +34,12 @@ if [ "${1:-}" = --lessons ]; then
     rm -rf "$work/site"
     "$program" lessons REC-2 --html "$work/site"
     exec node "$here/lessons_test.mjs" "$work/site" "$work/lessons"
+fi
+
+if [ "${1:-}" = --paths ]; then
+    rm -rf "$work/site"
+    "$program" lessons --html "$work/site"
+    exec node "$here/paths_test.mjs" "$work/site" "$work/paths"
 fi
 
 # Counted from the stored trace, by other code than the program's.

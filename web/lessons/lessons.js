@@ -5,18 +5,27 @@
   const all = (selector, within = document) => [...within.querySelectorAll(selector)];
   const lower = (text) => text.replace(/[A-Z]/g, (letter) => letter.toLowerCase());
   const tags = new Set(all("#items a").map((link) => lower(link.textContent)));
+  const fillers = new Set(search?.dataset.fillers.split(" "));
 
-  const matches = (lesson, word) => {
-    if (tags.has(word)) return lower(lesson.dataset.tags).split(" ").includes(word);
-    const wanted = (word.match(/[a-z0-9\u0080-\uffff]+/g) ?? []).map((part) => " " + part).join("");
-    if (/^( \d+){2,}$/.test(wanted)) return new RegExp(wanted + "(?!\\d)").test(lesson.dataset.words);
-    return wanted !== "" && lesson.dataset.words.includes(wanted.replace(/^(.{5,})(s|ed|ing)$/, "$1"));
+  // A word of the query, as a test of a lesson.
+  const term = (word) => {
+    if (tags.has(word)) return { isIn: (lesson) => lower(lesson.dataset.tags).split(" ").includes(word) };
+    const parts = word.replaceAll("iz", "is").match(/[a-z0-9\u0080-\u1fff\u2040-\uffff]+/g) ?? [];
+    const wanted = parts.map((part) => " " + part).join("");
+    const filler = wanted === "" || /^(\([a-z0-9]\)|\d[.:])$/.test(word) || fillers.has(parts.join(" "));
+    const ending = [/^(.{5,})ies$/, /^(.{5,})es$/, /^(.{4,})s$/, /^(.{5,})(?:ed|ing)$/].find((end) => end.test(wanted));
+    const stem = ending?.exec(wanted)[1] ?? wanted;
+    const figure = /^( \d+){2,}$/.test(wanted) ? new RegExp(wanted + "(?!\\d)") : null;
+    const isAmong = (words) => figure?.test(words) ?? (stem !== "" && words.includes(stem));
+    return { filler, isIn: (lesson) => isAmong(lesson.dataset.words) };
   };
 
   const show = () => {
-    const words = lower(search.value).split(" ").filter((word) => word !== "");
+    const typed = lower(search.value).split(" ").filter((word) => word !== "").map(term);
+    const terms = typed.every(({ filler }) => filler) ? typed : typed.filter(({ filler }) => !filler);
     const lessons = all(".lessons li");
-    for (const lesson of lessons) lesson.hidden = !words.every((word) => matches(lesson, word));
+    for (const lesson of lessons) lesson.hidden = !terms.every(({ isIn }) => isIn(lesson));
+    for (const paths of all("#paths")) paths.hidden = typed.length > 0;
     const links = all(".chapters a");
     all("section").forEach((chapter, i) => {
       chapter.hidden = links[i].hidden = all("li", chapter).every((lesson) => lesson.hidden);

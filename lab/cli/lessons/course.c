@@ -139,6 +139,14 @@ const struct course_entry course_items[] = {
     {0},
 };
 
+const char course_fillers[] =
+    "a about an and approach approaches are as at background basic basics be between brief but by chapter "
+    "characteristics common concept concepts concluding considerations covered dealing definition details discussion "
+    "distinguish does drawbacks due essentials example examples for from fully general generally having how "
+    "implementing in introduction intuition is issues it mechanism notation of on or overview principles problem "
+    "problems recap remarks revisited scheme schemes simple situation solution solutions some standard still summary "
+    "system systems terminology the to topics type types under understanding versus via vs what when why with";
+
 const struct course_entry *course_find(const struct course_entry *list, struct span name)
 {
     while (list->name != NULL &&

@@ -14,6 +14,9 @@ struct course_entry {
 /* In the order of teaching. Both end with an entry without a name. */
 extern const struct course_entry course_chapters[], course_items[];
 
+/* Words of headings that say nothing about the subject, with spaces between them. */
+extern const char course_fillers[];
+
 /* The entry of that name, in upper or lower case; else the one that ends the list. */
 const struct course_entry *course_find(const struct course_entry *list, struct span name);
 

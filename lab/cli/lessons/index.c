@@ -16,7 +16,7 @@
 
 /* ---- texts and lists ---- */
 
-static void *must(void *memory)
+void *lesson_must(void *memory)
 {
     if (memory != NULL)
         return memory;
@@ -26,13 +26,13 @@ static void *must(void *memory)
 
 FILE *lesson_text_begin(struct lesson_text *text)
 {
-    text->out = must(open_memstream(&text->text, &text->size));
+    text->out = lesson_must(open_memstream(&text->text, &text->size));
     return text->out;
 }
 
 char *lesson_text_end(struct lesson_text *text)
 {
-    return must(fclose(text->out) == 0 ? text->text : NULL);
+    return lesson_must(fclose(text->out) == 0 ? text->text : NULL);
 }
 
 bool lesson_list_next(const char **list, struct span *word)
@@ -51,17 +51,20 @@ bool lesson_list_has(const char *list, struct span word)
     return false;
 }
 
-/* Letters and digits in lower case, each run of them behind one space. */
+/* Letters and digits in lower case, each run of them behind one space. The dashes and quotation marks of Unicode
+ * (U+2000 to U+203F) separate words as those of ASCII do, and "iz" becomes "is", so that both spellings agree. */
 static void write_words(FILE *out, const char *text)
 {
-    bool within = false;
+    int before = 0; /* the letter that was written last in this word */
     for (const unsigned char *at = (const unsigned char *)text; *at != '\0'; at++) {
-        bool letter = isalnum(*at) || *at >= 0x80;
-        if (letter && !within)
+        bool mark = at[0] == 0xe2 && at[1] == 0x80 && at[2] != '\0';
+        int letter = !mark && (isalnum(*at) || *at >= 0x80) ? tolower(*at) : 0;
+        if (letter != 0 && before == 0)
             putc(' ', out);
-        if (letter)
-            putc(tolower(*at), out);
-        within = letter;
+        if (letter != 0)
+            putc(before == 'i' && letter == 'z' ? 's' : letter, out);
+        before = letter;
+        at += mark ? 2 : 0;
     }
 }
 
@@ -95,28 +98,32 @@ static char *argument_of(const char *script, const char *word, const char *other
         }
         return lesson_text_end(&text);
     }
-    return must(strdup(otherwise));
+    return lesson_must(strdup(otherwise));
 }
 
 static void read_comment(struct lesson *lesson, const char *script)
 {
-    struct lesson_text text, rules, real;
+    struct lesson_text text, keywords, rules, real;
     lesson_text_begin(&text);
+    lesson_text_begin(&keywords);
     lesson_text_begin(&rules);
     lesson_text_begin(&real);
     for (const char *line = script; behind(line, "--") != NULL; line = next_line(line)) {
         const char *rule = behind(line, "-- Disagrees with --break "), *command = behind(line, "-- On real nodes: ");
-        const char *words = line + 2 + strspn(line + 2, " ");
+        const char *words = line + 2 + strspn(line + 2, " "), *terms = behind(line, "-- Keywords: ");
         if (rule != NULL) {
             size_t size = strcspn(rule, " \r\n");
             fprintf(rules.out, "%.*s ", (int)size - (size > 0 && rule[size - 1] == ':'), rule);
         } else if (command != NULL) {
             fprintf(real.out, "%.*s\n", (int)strcspn(command, "\r\n"), command);
+        } else if (terms != NULL) {
+            fprintf(keywords.out, "%.*s ", (int)strcspn(terms, "\r\n"), terms);
         } else {
             fprintf(text.out, "%s%.*s", ftell(text.out) > 0 ? " " : "", (int)strcspn(words, "\r\n"), words);
         }
     }
     lesson->text = lesson_text_end(&text);
+    lesson->keywords = lesson_text_end(&keywords);
     lesson->rules = lesson_text_end(&rules);
     lesson->real = lesson_text_end(&real);
 }
@@ -137,7 +144,8 @@ static char *protocols_of(const char *script)
 
 static char *words_of(const struct lesson *lesson)
 {
-    const char *parts[] = {lesson->name, lesson->title, lesson->chapter, lesson->tags, lesson->text, lesson->protocols};
+    const char *parts[] = {lesson->name, lesson->title,    lesson->chapter,  lesson->tags,
+                           lesson->text, lesson->keywords, lesson->protocols};
     struct lesson_text text;
     FILE *out = lesson_text_begin(&text);
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
@@ -153,8 +161,7 @@ static char *words_of(const struct lesson *lesson)
     return lesson_text_end(&text);
 }
 
-/* NULL after a message. */
-static char *read_script(const char *path)
+char *lesson_file_read(const char *path)
 {
     struct stat status;
     const char *why = stat(path, &status) != 0                     ? strerror(errno)
@@ -166,21 +173,28 @@ static char *read_script(const char *path)
         fprintf(stderr, "lockstep lessons: cannot read %s: %s\n", path, why != NULL ? why : strerror(errno));
         return NULL;
     }
-    char *script = must(malloc((size_t)status.st_size + 1));
+    char *script = lesson_must(malloc((size_t)status.st_size + 1));
     script[fread(script, 1, (size_t)status.st_size, file)] = '\0';
     fclose(file);
     return script;
+}
+
+size_t lesson_mark_size(const char *text)
+{
+    static const char mark[] = "\xef\xbb\xbf";
+    return behind(text, mark) != NULL ? strlen(mark) : 0;
 }
 
 static bool read_lesson(const char *folder, const char *file, struct lesson *out)
 {
     struct lesson_text path;
     fprintf(lesson_text_begin(&path), "%s/%s", folder, file);
-    *out = (struct lesson){.path = lesson_text_end(&path), .name = must(strndup(file, strlen(file) - strlen(".lua")))};
-    out->script = read_script(out->path);
+    *out = (struct lesson){.path = lesson_text_end(&path),
+                           .name = lesson_must(strndup(file, strlen(file) - strlen(".lua")))};
+    out->script = lesson_file_read(out->path);
     if (out->script == NULL)
         return false;
-    const char *marked = behind(out->script, "\xef\xbb\xbf"), *script = marked != NULL ? marked : out->script;
+    const char *script = out->script + lesson_mark_size(out->script);
     out->title = argument_of(script, "scenario", out->name);
     out->chapter = argument_of(script, "chapter", "other");
     out->tags = argument_of(script, "covers", "");
@@ -227,7 +241,7 @@ bool lesson_index_read(const char *folder, struct lesson_index *out)
     bool whole = count > 0;
     if (count == 0)
         fprintf(stderr, "lockstep lessons: the folder %s has no scenario; their names end in .lua\n", folder);
-    out->lessons = must(calloc((size_t)count + 1, sizeof *out->lessons));
+    out->lessons = lesson_must(calloc((size_t)count + 1, sizeof *out->lessons));
     out->count = (size_t)count;
     for (int i = 0; i < count; i++) {
         whole = read_lesson(folder, entries[i]->d_name, &out->lessons[i]) && whole;
@@ -245,22 +259,28 @@ void lesson_index_free(struct lesson_index *index)
 {
     for (struct lesson *at = index->lessons; at < index->lessons + index->count; at++) {
         char *texts[] = {at->name, at->path,  at->script,    at->title, at->chapter, at->text,
-                         at->tags, at->rules, at->protocols, at->real,  at->words};
+                         at->tags, at->rules, at->protocols, at->real,  at->words, at->keywords};
         for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
             free(texts[i]);
     }
     free(index->lessons);
 }
 
-/* The word has a space before it. */
+/* ---- searching ---- */
+
+/* Cuts the first of these endings that leaves enough of the word, which has a space before it. */
 static void cut_ending(char *word, size_t size)
 {
-    enum { STEM_MIN = 4 };
-    static const char *const endings[] = {"s", "ed", "ing"};
+    static const struct {
+        const char *text;
+        size_t stem_min;
+    } endings[] = {{"ies", 4}, {"es", 4}, {"s", 3}, {"ed", 4}, {"ing", 4}};
     for (size_t i = 0; i < sizeof endings / sizeof endings[0]; i++) {
-        size_t length = strlen(endings[i]);
-        if (size > STEM_MIN + length && strcmp(word + size - length, endings[i]) == 0)
+        size_t length = strlen(endings[i].text);
+        if (size > endings[i].stem_min + length && strcmp(word + size - length, endings[i].text) == 0) {
             word[size - length] = '\0';
+            return;
+        }
     }
 }
 
@@ -278,15 +298,41 @@ static bool has_words(const char *words, const char *wanted)
     return at != NULL;
 }
 
-bool lesson_matches(const struct lesson *lesson, const char *word)
+/* As in the headings "2. Forward recovery", "Chapter 5: Naming" and "Message ordering (3)". */
+static bool is_numbering(const char *word)
+{
+    if (word[0] == '(')
+        return isalnum((unsigned char)word[1]) && strcmp(word + 2, ")") == 0;
+    return isdigit((unsigned char)word[0]) && (strcmp(word + 1, ".") == 0 || strcmp(word + 1, ":") == 0);
+}
+
+/* `word` is one word of a query, as it was typed. Tells also whether it is a filler. */
+static bool has_word(const struct lesson *lesson, struct span word, bool *filler)
 {
     struct lesson_text text;
-    if (course_find(course_items, span_string(word))->name != NULL)
-        return lesson_list_has(lesson->tags, span_string(word));
-    write_words(lesson_text_begin(&text), word);
+    *filler = false;
+    if (course_find(course_items, word)->name != NULL)
+        return lesson_list_has(lesson->tags, word);
+    char *typed = lesson_must(strndup((const char *)word.data, word.size));
+    write_words(lesson_text_begin(&text), typed);
     char *wanted = lesson_text_end(&text);
+    *filler = text.size == 0 || is_numbering(typed) || lesson_list_has(course_fillers, span_string(wanted + 1));
     cut_ending(wanted, text.size);
     bool found = text.size > 0 && has_words(lesson->words, wanted);
     free(wanted);
+    free(typed);
     return found;
+}
+
+bool lesson_matches(const struct lesson *lesson, const char *query)
+{
+    bool only_fillers = true, has_fillers = true;
+    for (struct span word; lesson_list_next(&query, &word);) {
+        bool filler, found = has_word(lesson, word, &filler);
+        if (!filler && !found)
+            return false;
+        only_fillers = only_fillers && filler;
+        has_fillers = has_fillers && found;
+    }
+    return !only_fillers || has_fillers;
 }

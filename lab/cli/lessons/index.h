@@ -1,6 +1,7 @@
 /* The index of the lessons in a folder. It is read from the scripts' text, so none of them has to run:
  *
  *     -- The first comment tells the student what happens.
+ *     -- Keywords: further words by which it is found
  *     -- Disagrees with --break RULE: TEXT
  *     -- On real nodes: COMMAND
  *     scenario "the title"
@@ -20,9 +21,9 @@
 
 struct lesson {
     char *name, *path, *script;
-    char *title, *chapter, *text;
+    char *title, *chapter, *text, *keywords;
     char *tags, *rules, *protocols; /* lists: words with spaces between them */
-    char *real;                     /* its own commands for real nodes, one a line; or empty */
+    char *real;                     /* its commands for real nodes, one a line; or empty */
     char *words;                    /* all that is searched, in lower case, each word behind one space */
 };
 
@@ -36,13 +37,21 @@ struct lesson_index {
 bool lesson_index_read(const char *folder, struct lesson_index *out);
 void lesson_index_free(struct lesson_index *index);
 
-/* A tag of the course matches the lessons that cover it. Any other word must begin a word of the lesson, but for an
- * ending -s, -ed or -ing. web/lessons/lessons.js does the same. */
-bool lesson_matches(const struct lesson *lesson, const char *word);
+/* Does the lesson have all words of the query? A tag of the course matches the lessons that cover it. Any other word
+ * must begin a word of the lesson, but for an ending such as -s or -ing. Filler words and punctuation count only in a
+ * query that has nothing else. web/lessons/lessons.js does the same. */
+bool lesson_matches(const struct lesson *lesson, const char *query);
 
 /* Takes the next word of a list; false at its end. */
 bool lesson_list_next(const char **list, struct span *word);
 bool lesson_list_has(const char *list, struct span word);
+
+/* Returns what an allocation gave, or ends the process if that is NULL. */
+void *lesson_must(void *memory);
+/* The file's text, to be freed. NULL after a message. */
+char *lesson_file_read(const char *path);
+/* The size of the byte order mark with which the text begins, or 0. */
+size_t lesson_mark_size(const char *text);
 
 /* A text that grows: write to `out`, and take it from lesson_text_end, to be freed. */
 struct lesson_text {

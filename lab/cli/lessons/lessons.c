@@ -1,50 +1,41 @@
-/* lockstep lessons: lists and searches the lessons, and writes them as a site. */
+/* lockstep lessons: lists and searches the lessons, leads along a guided path, and writes them as a site. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "lab/cli/cli.h"
 #include "lab/cli/lessons/course.h"
+#include "lab/cli/lessons/print.h"
 #include "lab/cli/lessons/recipes.h"
 #include "lab/cli/lessons/site.h"
 #include "lab/cli/scenario_folder.h"
 #include "admin/table.h"
 #include "protocol/registry.h"
 
-enum { TEXT_WIDTH = 100 };
-
 struct arguments {
     const char *site, *folder;
     bool coverage;
+    uint32_t path, step; /* from 1; 0: not given */
 };
 
 /* ---- searching ---- */
-
-/* Each argument may have several words. */
-static bool matches_all(const struct lesson *lesson, int count, char **arguments)
-{
-    for (int i = 0; i < count; i++) {
-        const char *words = arguments[i];
-        for (struct span word; lesson_list_next(&words, &word);) {
-            char text[256];
-            snprintf(text, sizeof text, "%.*s", (int)word.size, (const char *)word.data);
-            if (!lesson_matches(lesson, text))
-                return false;
-        }
-    }
-    return true;
-}
 
 /* Moves the lessons that match to the front, in their order, and returns those. */
 static struct lesson_index search(struct lesson_index *index, int count, char **words)
 {
     struct lesson_index found = {.lessons = index->lessons, .bundled = index->bundled};
+    struct lesson_text text;
+    FILE *out = lesson_text_begin(&text);
+    for (int i = 0; i < count; i++)
+        fprintf(out, "%s ", words[i]);
+    char *query = lesson_text_end(&text);
     for (size_t i = 0; i < index->count; i++) {
-        if (!matches_all(&index->lessons[i], count, words))
+        if (!lesson_matches(&index->lessons[i], query))
             continue;
         struct lesson other = index->lessons[found.count];
         index->lessons[found.count++] = index->lessons[i];
         index->lessons[i] = other;
     }
+    free(query);
     return found;
 }
 
@@ -64,29 +55,13 @@ static void print_list(const struct lesson_index *index)
     }
 }
 
-/* Frees the commands. */
-static void print_commands(const char *heading, char *commands)
-{
-    if (commands[0] != '\0')
-        printf("\n%s:\n", heading);
-    for (const char *line = commands; *line != '\0'; line += strcspn(line, "\n") + 1)
-        printf("%s%.*s\n", *line != '\n' ? "  " : "", (int)strcspn(line, "\n"), line);
-    free(commands);
-}
-
 static void print_lesson(const struct lesson_index *index, const struct lesson *lesson)
 {
-    const char *text = lesson->text;
-    size_t column = TEXT_WIDTH;
-    for (struct span word; lesson_list_next(&text, &word);) {
-        bool fits = column + 1 + word.size <= TEXT_WIDTH;
-        printf("%c%.*s", fits ? ' ' : '\n', (int)word.size, (const char *)word.data);
-        column = word.size + (fits ? column + 1 : 0);
-    }
     putchar('\n');
-    print_commands("Run it", recipe_to_run(index, lesson));
-    print_commands("Break it", recipe_to_break(index, lesson));
-    print_commands("On real nodes", recipe_for_real_nodes(lesson));
+    lesson_print_wrapped("", lesson->text);
+    lesson_print_commands("Run it", recipe_to_run(index, lesson));
+    lesson_print_commands("Break it", recipe_to_break(index, lesson));
+    lesson_print_commands("On real nodes", recipe_for_real_nodes(lesson));
 }
 
 /* The only one that was found, or the one that is named, is told in full. */
@@ -101,6 +76,15 @@ static void print_found(const struct lesson_index *found, const char *name)
         }
     if (one.count == 1)
         print_lesson(&one, one.lessons);
+}
+
+static void print_paths(const struct lesson_paths *paths, bool bundled)
+{
+    if (paths->count > 0)
+        puts("\nThe guided course asks you to predict each outcome before you see it:");
+    for (size_t i = 0; i < paths->count; i++)
+        printf("  lockstep lessons %s--path %zu    # %s\n", bundled ? "" : "--folder DIR ", i + 1,
+               paths->paths[i].title);
 }
 
 /* ---- coverage ---- */
@@ -131,32 +115,66 @@ static int print_coverage(const struct lesson_index *index)
     return whole ? CLI_OK : CLI_FAILED;
 }
 
+/* ---- the command ---- */
+
+static int follow_path(const struct lesson_index *index, const struct lesson_paths *paths, struct arguments arguments)
+{
+    if (arguments.path > paths->count) {
+        fprintf(stderr, "lockstep lessons: there is no path %u; the lessons have %zu\n", arguments.path, paths->count);
+        return CLI_FAILED;
+    }
+    const struct lesson_path *path = &paths->paths[arguments.path - 1];
+    if (arguments.step > path->step_count) {
+        fprintf(stderr, "lockstep lessons: there is no step %u; the path has %zu\n", arguments.step, path->step_count);
+        return CLI_FAILED;
+    }
+    return lesson_path_ask(index, path, arguments.step > 0 ? arguments.step - 1 : 0);
+}
+
+/* `name` is the only word of the search, or NULL. */
+static int answer(const struct lesson_index *found, const struct lesson_paths *paths, struct arguments arguments,
+                  const char *name)
+{
+    if (found->count == 0) {
+        fputs("lockstep lessons: no lesson has all of these words; try fewer or shorter ones, or a tag that "
+              "`lockstep lessons --coverage` lists\n",
+              stderr);
+        return CLI_FAILED;
+    }
+    if (arguments.coverage)
+        return print_coverage(found);
+    if (arguments.site != NULL)
+        return lesson_site_write(found, paths, arguments.site);
+    if (arguments.path > 0)
+        return follow_path(found, paths, arguments);
+    print_found(found, name);
+    print_paths(paths, found->bundled);
+    return CLI_OK;
+}
+
 static int lessons(int argc, char **argv)
 {
     struct arguments arguments = {0};
     char bundled[SCENARIO_PATH_SIZE];
-    int count = subcommand_read(&cli_lessons, &arguments, argc, argv), status = CLI_OK;
+    int count = subcommand_read(&cli_lessons, &arguments, argc, argv), status = CLI_FAILED;
     if (arguments.coverage && (count > 0 || arguments.site != NULL))
         subcommand_refuse(&cli_lessons, "--coverage counts all lessons; it goes without words and without --html");
+    if (arguments.path > 0 && (count > 0 || arguments.site != NULL || arguments.coverage))
+        subcommand_refuse(&cli_lessons, "--path asks on the terminal; it goes without words, --html and --coverage");
+    if (arguments.step > 0 && arguments.path == 0)
+        subcommand_refuse(&cli_lessons, "--step needs --path");
     if (arguments.folder == NULL && !scenario_folder(bundled))
         subcommand_refuse(&cli_lessons, "the folder of scenarios is neither beside the program nor in "
                                         "../share/lockstep of it; name it with --folder");
     struct lesson_index index = {.bundled = arguments.folder == NULL};
-    if (!lesson_index_read(index.bundled ? bundled : arguments.folder, &index))
+    const char *folder = index.bundled ? bundled : arguments.folder;
+    if (!lesson_index_read(folder, &index))
         return CLI_FAILED;
     struct lesson_index found = search(&index, count, argv + 1);
-    if (found.count == 0) {
-        fputs("lockstep lessons: no lesson has all of these words; try fewer or shorter ones, or a tag that "
-              "`lockstep lessons --coverage` lists\n",
-              stderr);
-        status = CLI_FAILED;
-    } else if (arguments.coverage) {
-        status = print_coverage(&index);
-    } else if (arguments.site != NULL) {
-        status = lesson_site_write(&found, arguments.site);
-    } else {
-        print_found(&found, count == 1 ? argv[1] : NULL);
-    }
+    struct lesson_paths paths = {0}; /* a search has none, since it would lack some of their lessons */
+    if (count > 0 || lesson_paths_read(folder, &found, &paths))
+        status = answer(&found, &paths, arguments, count == 1 ? argv[1] : NULL);
+    lesson_paths_free(&paths);
     lesson_index_free(&index);
     return status;
 }
@@ -166,6 +184,9 @@ static int lessons(int argc, char **argv)
 static const struct option options[] = {
     {"html", 0, OPTION_TEXT, "DIR", AT(site), 1,
      .help = "run the lessons that are found, and write them to DIR as a site with pictures and traces"},
+    {"path", 0, OPTION_NUMBER, "N", AT(path), 1, 1000,
+     .help = "follow that path of the guided course, which asks you to predict the outcome of each of its lessons"},
+    {"step", 0, OPTION_NUMBER, "N", AT(step), 1, PATH_STEPS_MAX, .help = "begin the path at that step"},
     {"folder", 0, OPTION_TEXT, "DIR", AT(folder), 1,
      .help = "take the scenarios of this folder (default: those that came with the program)"},
     {"coverage", 0, OPTION_ON, NULL, AT(coverage),
@@ -178,6 +199,6 @@ const struct subcommand cli_lessons = {
     lessons,
     .argument = "[WORD]...",
     .options = options,
-    .about = "Lists the lessons by chapter. With words it lists those that have all of them in their name, title,\n"
-             "chapter, tags or text. A single lesson is shown with the commands to run it, to break it and to run it\n"
-             "on real nodes. The exit status is 1 if none is found."};
+    .about = "Lists the lessons by chapter, and the paths of the guided course. With words it lists the lessons that\n"
+             "have all of them in their name, title, chapter, tags, keywords or text. A single lesson is shown with\n"
+             "its commands. The exit status is 1 if none is found."};

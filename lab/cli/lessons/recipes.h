@@ -6,9 +6,9 @@
 
 /* To run it and to draw its picture. */
 char *recipe_to_run(const struct lesson_index *index, const struct lesson *lesson);
-/* To run it without each of the rules that it shows. */
+/* To run it without each of the rules that its script names. */
 char *recipe_to_break(const struct lesson_index *index, const struct lesson *lesson);
-/* To run its protocols on real nodes. An empty line stands before each further cluster. */
+/* To see its point on real nodes, as its script has them. */
 char *recipe_for_real_nodes(const struct lesson *lesson);
 
 #endif

@@ -2,7 +2,6 @@
  * write_address. */
 #include "lab/cli/lessons/site.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -11,6 +10,7 @@
 
 #include "lab/cli/cli.h"
 #include "lab/cli/lessons/course.h"
+#include "lab/cli/lessons/html.h"
 #include "lab/cli/lessons/recipes.h"
 #include "lab/cli/scenario_draw.h"
 
@@ -66,25 +66,6 @@ static bool write_shared_files(const char *folder)
 }
 
 /* ---- HTML ---- */
-
-static void write_text(FILE *out, const char *before, const char *text, const char *after)
-{
-    fputs(before, out);
-    diagram_text(out, span_string(text));
-    fputs(after, out);
-}
-
-static void write_address(FILE *out, const char *before, struct span name, const char *after)
-{
-    fputs(before, out);
-    for (size_t i = 0; i < name.size; i++) {
-        if (isalnum(name.data[i]) || name.data[i] == '-')
-            putc(name.data[i], out);
-        else
-            fprintf(out, "%%%02X", name.data[i]);
-    }
-    fputs(after, out);
-}
 
 /* `root` leads from the page to the top of the site. */
 static void write_head(FILE *out, const char *title, const char *root)
@@ -184,8 +165,8 @@ static void write_page(FILE *out, const struct lesson_index *index, const struct
                    "<pre id=\"break\">",
                    recipe_to_break(index, lesson));
     write_commands(out,
-                   "<h2>On real nodes</h2>\n<p>The same code runs in processes on your machine. The faults of the "
-                   "script are then yours to cause.</p>\n<pre id=\"real\">",
+                   "<h2>On real nodes</h2>\n<p>These commands show the same point with processes on your "
+                   "machine.</p>\n<pre id=\"real\">",
                    recipe_for_real_nodes(lesson));
 }
 
@@ -215,6 +196,21 @@ static bool write_lesson(const struct lesson_index *index, const struct lesson *
     return written;
 }
 
+/* ---- the guided paths ---- */
+
+/* False: a file could not be written. */
+static bool write_path(const struct lesson_path *path, const char *folder, size_t *wrong)
+{
+    char name[NAME_MAX + 32];
+    struct lesson_text page;
+    for (size_t i = 0; i < path->step_count; i++)
+        *wrong += !path_step_holds(path, &path->steps[i]);
+    snprintf(name, sizeof name, "paths/%s.html", path->name);
+    write_head(lesson_text_begin(&page), path->title, "../");
+    lesson_path_write_page(page.out, path);
+    return save(&page, folder, name);
+}
+
 /* ---- the index ---- */
 
 static bool begins_chapter(const struct lesson_index *index, const struct lesson *lesson)
@@ -233,14 +229,16 @@ static void write_entry(FILE *out, const struct lesson *lesson)
     write_text(out, "<span>", lesson->tags, "</span></small></a>\n");
 }
 
-static void write_index(FILE *out, const struct lesson_index *index)
+static void write_index(FILE *out, const struct lesson_index *index, const struct lesson_paths *paths)
 {
     const struct lesson *end = index->lessons + index->count;
     write_head(out, "Lessons in distributed systems", "");
     fputs("<h1>Lessons in distributed systems</h1>\n<p class=\"find\"><input id=\"search\" type=\"search\" autofocus "
-          "aria-label=\"Search\" placeholder=\"Search: domino, 2PC, vector clocks, FD-6\" autocomplete=\"off\"> "
-          "<output id=\"count\"></output></p>\n<nav class=\"chapters\">\n",
+          "aria-label=\"Search\" placeholder=\"Search: domino, 2PC, vector clocks, FD-6\" autocomplete=\"off\"",
           out);
+    write_text(out, " data-fillers=\"", course_fillers, "\"> <output id=\"count\"></output></p>\n");
+    lesson_paths_write_list(out, paths);
+    fputs("<nav class=\"chapters\">\n", out);
     for (const struct lesson *lesson = index->lessons; lesson < end; lesson++) {
         if (!begins_chapter(index, lesson))
             continue;
@@ -264,7 +262,7 @@ static void write_index(FILE *out, const struct lesson_index *index)
     }
 }
 
-int lesson_site_write(const struct lesson_index *index, const char *folder)
+int lesson_site_write(const struct lesson_index *index, const struct lesson_paths *paths, const char *folder)
 {
     struct lesson_text text;
     size_t wrong = 0;
@@ -277,7 +275,10 @@ int lesson_site_write(const struct lesson_index *index, const char *folder)
     for (size_t i = 0; i < index->count; i++)
         if (!write_lesson(index, &index->lessons[i], folder, &wrong))
             return CLI_FAILED;
-    write_index(lesson_text_begin(&text), index);
+    for (size_t i = 0; i < paths->count; i++)
+        if (!make_folder(folder, "paths") || !write_path(&paths->paths[i], folder, &wrong))
+            return CLI_FAILED;
+    write_index(lesson_text_begin(&text), index, paths);
     if (!save(&text, folder, "index.html"))
         return CLI_FAILED;
     printf("%zu lesson%s: open %s/index.html in a browser\n", index->count, index->count == 1 ? "" : "s", folder);
