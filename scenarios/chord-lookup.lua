@@ -2,7 +2,8 @@
 -- 21, and key 12 from member 28 by way of 4, 9 and 11 (Tanenbaum and van Steen, section 5.2).
 -- Keywords: structured P2P
 -- On real nodes: LOCKSTEP_LAB=yes lockstep up --data lesson-data --fresh --nodes 9  # in another terminal
--- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL chord SERVICE overlay MEMBERS 1,2,3,4,5,6,7,8,9 WITH bits 5 WITH ids 1,4,9,11,14,18,20,21,28
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL chord SERVICE overlay MEMBERS 1,2,3,4,5,6,7,8,9 \
+-- On real nodes:     WITH bits 5 WITH ids 1,4,9,11,14,18,20,21,28
 -- On real nodes: redis-cli -p 7001 GROUP.ASK demo LOOKUP 26  # prints 9, which is member 28's node, and the hops
 scenario "Chord: two lookups by finger tables"
 chapter "naming"

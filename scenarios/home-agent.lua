@@ -3,7 +3,8 @@
 -- not need the home agent.
 -- Keywords: MobileIPv6, collaborative CDNs, origin server
 -- On real nodes: LOCKSTEP_LAB=yes lockstep up --data lesson-data --fresh --no-restart  # in another terminal
--- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL home-agent SERVICE naming WITH home 2 WITH lifetime 600000
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL home-agent SERVICE naming \
+-- On real nodes:     WITH home 2 WITH lifetime 600000
 -- On real nodes: redis-cli -p 7002 GROUP.ASK demo MOVE e 3
 -- On real nodes: redis-cli -p 7001 GROUP.ASK demo LOCATE e  # prints 3, by way of the home agent
 -- On real nodes: redis-cli -p 7001 GROUP.ASK demo LOCATE e  # prints 3, directly

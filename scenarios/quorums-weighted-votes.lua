@@ -2,7 +2,8 @@
 -- alone, and so can the other two together. A write needs the first member and one other.
 -- Disagrees with --break sloppy-quorum: QR-3
 -- On real nodes: LOCKSTEP_LAB=yes lockstep up --data lesson-data --fresh --no-restart  # in another terminal
--- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL weighted-quorums PREFIX demo: WITH votes 2,1,1 WITH R 2 WITH W 3 WITH write-back no
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL weighted-quorums PREFIX demo: \
+-- On real nodes:     WITH votes 2,1,1 WITH R 2 WITH W 3 WITH write-back no
 -- On real nodes: redis-cli -p 7001 SET demo:x a  # prints OK
 -- On real nodes: kill -9 $(cat lesson-data/node-1/lock)
 -- On real nodes: redis-cli -p 7003 GET demo:x  # prints a

@@ -3,7 +3,8 @@
 -- Keywords: write set, client-centric consistency models
 -- Disagrees with --break no-monotonic-reads: GET mail
 -- On real nodes: LOCKSTEP_LAB=yes lockstep up --data lesson-data --fresh  # in another terminal
--- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL session-guarantees SERVICE copies PREFIX demo: WITH guarantees MR
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL session-guarantees SERVICE copies PREFIX demo: \
+-- On real nodes:     WITH guarantees MR
 -- On real nodes: redis-cli -p 7002 SET demo:mail a
 -- On real nodes: redis-cli -p 7001 GET demo:mail  # prints a
 -- On real nodes: redis-cli -p 7001 GROUP.ASK demo MOVE 3

@@ -2,7 +2,8 @@
 -- first write before it takes the second, so whoever finds the program finds the library (Terry and others 1994).
 -- Disagrees with --break no-monotonic-writes: GET lib
 -- On real nodes: LOCKSTEP_LAB=yes lockstep up --data lesson-data --fresh  # in another terminal
--- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL session-guarantees SERVICE copies PREFIX demo: WITH guarantees MW
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL session-guarantees SERVICE copies PREFIX demo: \
+-- On real nodes:     WITH guarantees MW
 -- On real nodes: redis-cli -p 7001 SET demo:lib a
 -- On real nodes: redis-cli -p 7001 GROUP.ASK demo MOVE 3
 -- On real nodes: redis-cli -p 7001 SET demo:app b

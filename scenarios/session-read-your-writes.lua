@@ -2,7 +2,8 @@
 -- the notebook says what it has written, and B fetches that first (Terry and others 1994).
 -- Disagrees with --break no-read-your-writes: GET page
 -- On real nodes: LOCKSTEP_LAB=yes lockstep up --data lesson-data --fresh  # in another terminal
--- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL session-guarantees SERVICE copies PREFIX demo: WITH guarantees RYW
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL session-guarantees SERVICE copies PREFIX demo: \
+-- On real nodes:     WITH guarantees RYW
 -- On real nodes: redis-cli -p 7001 SET demo:page a
 -- On real nodes: redis-cli -p 7001 GROUP.ASK demo MOVE 3
 -- On real nodes: redis-cli -p 7001 GET demo:page  # prints a

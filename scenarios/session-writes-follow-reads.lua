@@ -3,7 +3,8 @@
 -- Keywords: write-follows-reads
 -- Disagrees with --break no-writes-follow-reads: GET post
 -- On real nodes: LOCKSTEP_LAB=yes lockstep up --data lesson-data --fresh  # in another terminal
--- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL session-guarantees SERVICE copies PREFIX demo: WITH guarantees WFR
+-- On real nodes: redis-cli -p 7001 GROUP.CREATE demo PROTOCOL session-guarantees SERVICE copies PREFIX demo: \
+-- On real nodes:     WITH guarantees WFR
 -- On real nodes: redis-cli -p 7002 SET demo:post a
 -- On real nodes: redis-cli -p 7001 GET demo:post  # prints a
 -- On real nodes: redis-cli -p 7001 GROUP.ASK demo MOVE 3

@@ -261,7 +261,7 @@ class RealNodes(unittest.TestCase):
                 run.result()
 
     def type_in(self, name, port):
-        real = lockstep("lessons", name).partition("On real nodes:\n")[2]
+        real = lockstep("lessons", name).partition("On real nodes:\n")[2].replace("\\\n", "")
         start, *lines = re.sub(r"\b700(\d)\b", lambda node: str(port + int(node[1]) - 1), real).splitlines()
         command = ["env", *shlex.split(start, comments=True), "--port", str(port), "--no-http"]
         with tempfile.TemporaryDirectory() as folder, subprocess.Popen(
