@@ -2,6 +2,7 @@
 -- and take the nearest. That is proximity neighbour selection. The choice is made once, when the table is filled, so
 -- the table is no larger; proximity routing (chord-proximity) keeps several members and chooses at each hop. The far
 -- intervals offer the most to choose from, and the last hops nothing. This script is a model.
+-- Keywords: proximity neighbor selection
 scenario "proximity neighbour selection: as many hops, but shorter ones (a model)"
 chapter "naming"
 covers "NM-4"

@@ -1,6 +1,7 @@
 -- Neighbours on the ring may be far apart in the network. Member 1's last finger is 18, which is 20 ms away. Any member
 -- of that finger's interval would do as well, so with proximity routing member 1 keeps several, measures its round trip
 -- to each, and forwards to the nearest one that does not pass the key.
+-- Keywords: exploiting network proximity
 scenario "Chord: proximity routing avoids a finger that is far away"
 chapter "naming"
 covers "NM-4"

@@ -3,6 +3,7 @@
 -- so far only in memory. If all of COPY(m) crash, m cannot be replayed, and each survivor in DEP(m) is an orphan.
 -- Pessimistic logging keeps DEP(m) to one process until m is on disk. Causal logging lets COPY(m) grow with DEP(m).
 -- Optimistic logging does neither, and rolls the orphans back. Here the sets are gathered from the run's messages.
+-- Keywords: nonstable message
 scenario "the sets DEP(m) and COPY(m) foretell who must roll back"
 chapter "recovery"
 covers "REC-6"
