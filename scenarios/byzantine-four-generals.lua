@@ -8,10 +8,10 @@
 scenario "four members, one traitor: three equal vectors, and only the traitor's value is unknown"
 chapter "agreement"
 covers "AG-7 FM-7"
-picture { hide = "clients", show = "vector" }
+picture { hide = "clients,times,DECIDED" }
 
 -- A script of the adversary's in which no two members are told the same.
-local SCRIPT = 34
+local SCRIPT = 152
 
 group { protocol = "byzantine-vectors", nodes = 4 }
 wait "100ms"
@@ -30,3 +30,14 @@ for _, i in ipairs(loyal) do
 end
 expect(state(1).heard ~= state(2).heard and state(2).heard ~= state(4).heard and state(1).heard ~= state(4).heard,
     "the traitor told each of them something else")
+
+local rows = {}
+for _, i in ipairs(loyal) do
+    local row = { { "P" .. i, colour = "bold" }, "heard" }
+    for j, value in ipairs(split(state(i).heard .. ",decides," .. state(i).vector, ",")) do
+        local colour = value == "UNKNOWN" and "grey" or value == tostring(j % 5) and "blue" or "red"
+        row[j + 2] = { value, colour = j ~= 5 and colour or nil }
+    end
+    rows[#rows + 1] = row
+end
+draw { rows = rows }

@@ -21,3 +21,14 @@ ask(1, "CALL 2 add at-most-once"):answers "2"
 expect(binds > 0 and count "1 sends LOCATE" == binds, "the server is looked for only before the first call")
 expect("1 sends REQUEST", 2)
 expect("2 sends RESULT", 2)
+
+-- The last request as the stub has marshaled it. A number's lowest byte comes first, on every machine.
+local SHOWN, head, bytes = { number = true, caller = true, name_size = true, length = true, bytes = true }, {}, {}
+for _, field in ipairs(marshaled "1 sends REQUEST") do
+    if SHOWN[field.name] then
+        head[#head + 1] = field.name == "bytes" and '"' .. field.bytes .. '"' or field.name
+        local hex = (" %02x"):rep(#field.bytes):format(field.bytes:byte(1, -1)):sub(2)
+        bytes[#bytes + 1] = { hex, colour = field.name == "bytes" and "green" or "blue" }
+    end
+end
+draw { title = "five fields of the second REQUEST, as marshaled", head = head, rows = { bytes } }

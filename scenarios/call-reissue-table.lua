@@ -6,7 +6,7 @@
 scenario "the order of a crash against the strategy of reissue: none prints exactly once in all cases"
 chapter "calls"
 covers "RPC-3"
-picture { runs = { 24 }, names = { "client", "server" }, hide = "executes,total,locks,timeouts,EPOCH,times" }
+picture { runs = { 24 }, names = { "client", "server" }, hide = "executes,total,locks,timeouts,EPOCH,times,chart" }
 
 local events = { M = "1 receives RESULT", P = "2 notes prints" }
 local strategies = {
@@ -61,9 +61,18 @@ end
 
 print "M: the message of completion, P: the printing, C: the crash"
 print("| " .. head)
-for _, row in ipairs(rows) do
+local COLOURS, boxes = { OK = "green", DUP = "amber", ZERO = "red" }, {}
+for r, row in ipairs(rows) do
     print("| " .. row)
+    boxes[r] = {}
+    for i, word in ipairs(split(row, " ")) do
+        boxes[r][i] = { word, colour = COLOURS[word] }
+    end
 end
+draw {
+    head = split(head, " "), rows = boxes,
+    remarks = { "M: the completion message; P: printing; C: crash", "OK: printed once; DUP: twice; ZERO: never" },
+}
 expect(perfect == 0, "no pair of strategies prints once after every crash")
 expect(table.concat(cells, " ") == "DUP OK OK DUP DUP OK OK ZERO ZERO OK OK ZERO " ..
     "DUP OK ZERO DUP OK ZERO OK ZERO OK OK DUP OK", "the table is the textbook's")

@@ -8,3 +8,11 @@ covers "REC-7"
 local plan = lockstep "plan checkpoint --cpus 10000 --mttf 5y --cost 60s --simulate 20000":exits(0)
 plan:says "fails once in 4.383 h"
 plan:says "Young's rule 22.93 min 8.472 %"
+
+local marks = {}
+for _, name in ipairs { "a quarter of Young's", "Young's rule", "exact optimum", "four times Young's" } do
+    local words = split(plan:line(name):sub(#name + 1), " ")
+    local lane = ("%s: %s %s"):format(name, words[1], words[2])
+    marks[#marks + 1] = { lane, 0, math.floor(words[3] * 10), words[3] .. " %" }
+end
+draw { title = "the time that is wasted, by the interval between checkpoints", marks = marks, unit = "‰" }

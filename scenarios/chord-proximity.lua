@@ -5,7 +5,7 @@
 scenario "Chord: proximity routing avoids a finger that is far away"
 chapter "naming"
 covers "NM-4"
-picture { names = "1,4,9,11,14,18,20,21,28", hide = "STABILIZE,STATE,NOTIFY,timeouts" }
+picture { names = "1,4,9,11,14,18,20,21,28", hide = "chart,STABILIZE,STATE,NOTIFY,timeouts" }
 
 local function story(title, candidates)
     group {
@@ -17,6 +17,12 @@ local function story(title, candidates)
     picture { from = "here" }
     local before = count "1 sends LOOKUP to 6"
     expect(ask(1, "LOOKUP 26"):answer()[1] == 9, "key 26 belongs to the ninth member, 28")
+    local nodes = {}
+    for node = 1, 9 do
+        nodes[node] = { node, at = tonumber(state(node).id) }
+    end
+    nodes[6].note, nodes[6].colour = "far from 1", "red"
+    draw { title = title, ring = 32, nodes = nodes, messages = "LOOKUP" }
     return count "1 sends LOOKUP to 6" - before
 end
 

@@ -33,6 +33,19 @@ local function judge(processes)
         cells[#cells + 1] = check.status == 0 and "yes" or check.status == 1 and "no" or check.text
     end
     print(LINE:format(table.unpack(cells)))
+    local rows, column = {}, 0
+    for process, operations in ipairs(processes) do
+        local row = { { "P" .. process, colour = "bold" } }
+        for i = 1, math.min(column, 3) do
+            row[i + 1] = ""
+        end
+        for _, operation in ipairs(operations) do
+            local colour = operation:sub(2) == "a" and "blue" or "amber"
+            row[#row + 1] = { operation:sub(1, 1) .. "(x)" .. operation:sub(2), colour = colour }
+        end
+        rows[process], column = row, process <= 2 and column + #operations or column
+    end
+    draw { title = ("sequential: %s; causal: %s"):format(cells[5], cells[6]), rows = rows }
     return cells[5] .. " " .. cells[6]
 end
 

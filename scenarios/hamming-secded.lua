@@ -6,7 +6,9 @@ scenario "information redundancy: one flipped bit is corrected, two are reported
 chapter "redundancy"
 covers "RED-1"
 
-local codes = lockstep "measure secded":exits(0)
+local codes = lockstep "measure secded --word 1011 --flip 3,2,6":exits(0)
 codes:says "(72,64) 1 72 72 0 0 (0)"
 codes:says "(72,64) 2 2556 0 2556 0 (0)"
 codes:says "(72,64) 3 59640 0 14336 45304 (45304) 0"
+codes:says "bit 3 flips: syndrome 3, right: 1011":says "bit 2 flips: syndrome 1, reported"
+codes:says "bit 6 flips: syndrome 7, wrong"

@@ -30,6 +30,13 @@ local function one_loss()
         end
     end)
     print("ACKs and repairs between A and B: " .. crossed)
+    local nodes, lines = {}, {}
+    for node = 1, 6 do
+        nodes[node] = { node, colour = node <= 3 and "blue" or "green" }
+        local parent = node > 1 and tonumber(state(node).parent1)
+        lines[#lines + 1] = parent and { parent, node, colour = (parent <= 3) ~= (node <= 3) and "red" or nil } or nil
+    end
+    draw { title = "crossings: " .. crossed, nodes = nodes, lines = lines, remarks = { "red: the slow link" } }
     return crossed
 end
 

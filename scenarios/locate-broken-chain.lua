@@ -9,7 +9,7 @@
 scenario "one crash breaks a chain of pointers, unless there is a home to fall back on"
 chapter "naming"
 covers "NM-2"
-picture { names = { "home", "P2", "P3", "P4", "caller" }, hide = "timeouts" }
+picture { names = { "home", "P2", "P3", "P4", "caller" }, hide = "timeouts,chart" }
 
 local function story(title, fallback)
     group { protocol = "forwarding-pointers", nodes = 5, with = "fallback=" .. fallback, title = title }
@@ -20,8 +20,17 @@ local function story(title, fallback)
     ask(3, "MOVE e 4"):answers "OK"
     wait "10ms"
     picture { from = "here" }
+    local nodes, arrows = { 1, 2, { 3, colour = "red", note = "down" }, { 4, colour = "amber", note = "e" }, 5 }, {}
+    for node = 1, 4 do
+        local onward = tonumber(state(node).e:sub(2))
+        arrows[#arrows + 1] = onward and { node, onward } or nil
+    end
     crash(3)
-    return ask(5, "LOCATE e")
+    local lookup = ask(5, "LOCATE e")
+    lookup:answer()
+    draw { title = title, circle = 5, nodes = nodes, arrows = arrows, messages = "INVOKE,HERE",
+        remarks = { "grey: a pointer" } }
+    return lookup
 end
 
 story("pointers only", "no"):fails "CLUSTERDOWN"

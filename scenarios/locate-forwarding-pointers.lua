@@ -12,7 +12,19 @@
 scenario "a lookup follows the forwarding pointers, and shortens the chain"
 chapter "naming"
 covers "NM-2"
-picture { names = { "P1", "P2", "P3", "P4", "caller" }, hide = "times" }
+picture { names = { "P1", "P2", "P3", "P4", "caller" }, hide = "chart" }
+
+-- Each member's pointer to e, and the messages since the last drawing.
+local function show(title)
+    local nodes, arrows = { [5] = { 5 } }, {}
+    for node = 1, 4 do
+        local e = state(node).e
+        nodes[node] = { node, colour = e == "here" and "amber" or nil, note = e == "here" and "e" or nil }
+        arrows[#arrows + 1] = tonumber(e:sub(2)) and { node, tonumber(e:sub(2)) } or nil
+    end
+    draw { title = title, circle = 5, nodes = nodes, arrows = arrows, messages = "INVOKE,SHORTCUT",
+        remarks = { "grey: a pointer" } }
+end
 
 local function story(title, shortcut)
     group { protocol = "forwarding-pointers", nodes = 5, with = "shortcut=" .. shortcut, title = title }
@@ -23,13 +35,18 @@ local function story(title, shortcut)
     picture { from = "here" }
     ask(5, "LOCATE e"):answers "4"
     expect("any sends INVOKE", 4)
+    if shortcut == "caller" then
+        show "the first call follows the chain"
+    end
 end
 
 story("the caller's reference", "caller")
 ask(5, "LOCATE e"):answers "4"
 expect("any sends INVOKE", 5)
 expect "1 has e=P2"
+show "the second takes the shortcut"
 
 story("the whole path", "path")
 wait { "1 has e=P4", "2 has e=none", "3 has e=none" }
 wait "5ms"
+show "the whole path is shortened"

@@ -8,7 +8,7 @@ covers "NM-7"
 local function story(title, roots, names)
     local west, east = roots + 1, roots + 2
     group { protocol = "hierarchical-location", nodes = east, with = "roots=" .. roots, title = title }
-    picture { names = names }
+    picture { names = names, hide = "chart" }
     wait "100ms"
     for _, entity in ipairs { "a", "b", "c", "d" } do
         ask(east, "LOCATE " .. entity):answers(tostring(west))
@@ -18,6 +18,15 @@ local function story(title, roots, names)
         expect(root .. " receives LOOKUP", 4 // roots)
     end
     picture { to = "here" }
+    local nodes = { { west, at = 8 }, { east, at = 4 } }
+    for root = 1, roots do
+        local known = {}
+        for _, entity in ipairs { "a", "b", "c", "d" } do
+            known[#known + 1] = state(root)[entity] ~= "none" and entity or nil
+        end
+        nodes[root + 2] = { root, colour = "amber", note = table.concat(known, ","), at = 11 - roots + 2 * root }
+    end
+    draw { title = title, circle = 12, nodes = nodes, messages = "LOOKUP" }
 end
 
 story("one root", 1, { "root", "west", "east" })

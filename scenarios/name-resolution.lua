@@ -8,9 +8,9 @@
 scenario "iterative and recursive name resolution"
 chapter "naming"
 covers "NM-9 NM-10"
-picture { names = { "root", "nl", "vu", "cs", "client" }, hide = "times" }
+picture { names = { "root", "nl", "vu", "cs", "client" }, hide = "chart" }
 
-local function resolve()
+local function resolve(title)
     wait "100ms"
     for server, label in ipairs { "nl", "vu", "cs" } do
         ask(server, "MOUNT /" .. label .. " " .. server + 1):answers "OK"
@@ -19,15 +19,17 @@ local function resolve()
     picture { from = "here" }
     ask(5, "RESOLVE ftp.cs.vu.nl"):answers "192.0.2.21"
     expect("any sends RESOLVE", 4)
+    local nodes = { { 5, at = 9 }, { 1, at = 0 }, { 2, at = 2 }, { 3, at = 4 }, { 4, at = 6 } }
+    draw { title = title, circle = 12, nodes = nodes, messages = "RESOLVE,ANSWER" }
 end
 
 group { protocol = "iterative-resolution", nodes = 5, title = "iterative" }
-resolve()
+resolve "iterative"
 expect("5 sends RESOLVE", 4)
 expect "1 has cache=empty"
 
 group { protocol = "recursive-resolution", nodes = 5, title = "recursive" }
-resolve()
+resolve "recursive"
 expect("5 sends RESOLVE", 1)
 expect "4 has cache=empty"
 expect "3 has cache=<ftp>"

@@ -6,7 +6,7 @@
 scenario "three levels of a name space: caches keep the load from the top"
 chapter "naming"
 covers "NM-11"
-picture { names = { "global", "organisation", "department", "client" } }
+picture { names = { "global", "organisation", "department", "client" }, hide = "times" }
 
 group { protocol = "iterative-resolution", nodes = 4 }
 wait "100ms"
@@ -20,3 +20,13 @@ ask(4, "RESOLVE www.cs.uni"):answers "192.0.2.80"
 expect("1 receives RESOLVE", 1)
 expect("2 receives RESOLVE", 1)
 expect("3 receives RESOLVE", 2)
+
+local nodes, arrows = {}, {}
+for server = 1, 3 do
+    nodes[server] = { server, colour = "blue", note = "asked: " .. count(server .. " receives RESOLVE") }
+    for _, edge in ipairs(split(state(server).graph or "", ",")) do
+        local _, label, _, kind, text = table.unpack(split(edge, ":"))
+        arrows[#arrows + 1] = { server, kind == "mount" and tonumber(text) or text or label, label }
+    end
+end
+draw { nodes = nodes, arrows = arrows }

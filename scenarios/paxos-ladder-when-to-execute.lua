@@ -6,6 +6,7 @@ scenario "towards Paxos: execute at once, after all have learned, or after a maj
 chapter "agreement"
 covers "AG-3"
 picture { names = { "S1", "S2", "S3" }, hide = "timeouts,CANDIDATE,PREPARE,PROMISE,ACCEPT from S2,ACCEPTED from S3" }
+picture { rename = "UPDATE=ACCEPT,ACK=LEARN,ACCEPTED=LEARN" } -- the lectures' names
 
 group { protocol = "primary-backup", nodes = 3, with = "blocking=no", title = "at once: the operation is lost" }
 wait "100ms"

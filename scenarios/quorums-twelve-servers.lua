@@ -6,14 +6,28 @@ chapter "replication"
 covers "REP-4"
 picture { hide = "timeouts" }
 
+local quorums
+
+-- The servers that have a value, and those that the reader has heard.
+local function show(reader)
+    local head, written, read = { "" }, { "written" }, { "read" }
+    for node = 1, 12 do
+        local heard = node == reader or count(reader .. " receives HAVE from " .. node) > 0
+        head[node + 1], read[node + 1] = "P" .. node, { "", colour = heard and "green" or nil }
+        written[node + 1] = not state(node) and { "down", colour = "red" }
+            or { "", colour = state(node).copies ~= "[]" and "blue" or nil }
+    end
+    draw { title = quorums, head = head, rows = { written, read } }
+end
+
 local function begin(r, w)
-    local quorums = "R=" .. r .. " W=" .. w
+    quorums = "R=" .. r .. " W=" .. w
     group { protocol = "weighted-quorums", nodes = 12, with = quorums .. " write-back=no", title = quorums }
     wait "100ms"
 end
 
 begin(3, 10)
-picture { from = "here", hide = "timeouts,QUERY from P1,HAVE to P1,QUERY to P1,INSTALLED,cuts,times" }
+picture { from = "here", hide = "timeouts,QUERY from P1,HAVE to P1,QUERY to P1,INSTALLED,cuts,times,chart" }
 cut { 11, 12 }
 ask(1, "SET x a"):answers "OK"
 heal()
@@ -28,12 +42,14 @@ end
 print(("%d servers have the write, and %d are read: %s is in both quorums"):format(written, read, both[1]))
 expect(written == 10 and read == 3 and #both == 1, "the quorums are as small as they may be, and meet in one server")
 
+show(12)
 begin(1, 12)
 ask(1, "SET x a"):answers "OK"
 wait "5ms"
 picture { from = "here" }
 crash(12)
 ask(2, "GET x"):answers "a"
+show(2)
 picture { hide = "timeouts,QUERY,HAVE,INSTALLED,times" }
 local write = ask(1, "SET x b")
 wait "20ms"

@@ -62,6 +62,19 @@ local function story(r, w)
     print(("R = %d, W = %d: the second writer %s"):format(r, w, second and "does not notice the first" or "waits"))
     print("  copies and versions: " .. table.concat(copies, " "))
     print(("  a read from the left returns %s, and one from the right %s"):format(reads[1], reads[2]))
+    local rows = { { "write a" }, { "write b" }, { "value and version" }, { "a read returns " .. reads[1] },
+        { "a read returns " .. reads[2] } }
+    for s, server in ipairs(servers) do
+        local function asked(client, count)
+            local colour = server.value == "a" and "blue" or "amber"
+            return (client == 1 and s or N + 1 - s) <= count and { "", colour = colour } or ""
+        end
+        rows[1][s + 1] = s <= w and { "a", colour = "blue" } or ""
+        rows[2][s + 1] = s > N - w and { "b", colour = "amber" } or ""
+        rows[3][s + 1], rows[4][s + 1], rows[5][s + 1] = { copies[s], colour = "bold" }, asked(1, r), asked(2, r)
+    end
+    local outcome = second and "the write quorums do not meet" or "the write quorums meet, so the second writer waits"
+    draw { title = ("R = %d, W = %d: %s"):format(r, w, outcome), rows = rows }
     return lockstep_quietly("check - --model register", history).status
 end
 

@@ -7,7 +7,7 @@
 scenario "an entry of an old term on a majority is not committed by counting"
 chapter "agreement"
 covers "AG-6"
-picture { runs = { 3 }, show = "log,commit", hide = "messages,PRE-VOTE,HEARTBEAT,VOTE,APPEND,CANDIDATE,clients,cuts" }
+picture { runs = { 1, 2 }, show = "logs", hide = "chart,messages,PRE-VOTE,HEARTBEAT,VOTE,APPEND,CANDIDATE,clients" }
 
 local silenced = {}
 local function only(candidate) -- from here on nobody else's requests for votes arrive
@@ -38,7 +38,6 @@ local function entry_2_on_a_majority(title, breaks)
     wait "S5 leads with term=2"
     wait "S5 has log=[1.1,2.2] written=4 stored=4"
     crash("S5")
-
     wait "500ms"
     print "(c) S1 is elected again, and copies its entry 2 to S3"
     heal()
@@ -69,6 +68,7 @@ ask("S1", "GET x"):answers "nil"
 
 -- (e) When S1 has an entry of its own term on a majority, entry 2 is committed with it, and S5 cannot be elected.
 entry_2_on_a_majority "entry 3 commits it, and S5 cannot win"
+print "(e) or entry 3 reaches a majority, and entry 2 stays"
 heal()
 wait "S1 has commit=3"
 cut { "S1", "S2" }

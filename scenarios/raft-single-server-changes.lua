@@ -60,6 +60,15 @@ local function story(title, waits)
     local kept = false
     for _, entry in ipairs(logs[leader]) do kept = kept or entry[1] == "x=1" end
     print(("  S%d leads, and its log %s x=1"):format(leader, kept and "has" or "LACKS"))
+    local COLOURS, rows = { "blue", "amber", "purple" }, {}
+    for server, log in ipairs(logs) do
+        rows[server] = { "S" .. server .. (server == leader and " leads" or "") }
+        for index = 2, #log do
+            rows[server][index] = { log[index].term .. ": " .. log[index][1], colour = COLOURS[log[index].term] }
+        end
+    end
+    local outcome = { "the leader " .. (kept and "has" or "lacks") .. " x=1", colour = not kept and "red" or nil }
+    draw { title = title, rows = rows, remarks = { "the logs, with terms", outcome } }
     local form = '{"process": 1, "type": "%s", "f": "%s", "value": %s}\n'
     local history = form:format("invoke", "write", 1) .. form:format("ok", "write", 1) ..
         form:format("invoke", "read", "null") .. form:format("ok", "read", kept and 1 or "null")

@@ -6,8 +6,9 @@ scenario "RAID levels: what each survives, and the write hole"
 chapter "redundancy"
 covers "RED-4"
 
-local levels = lockstep "measure raid":exits(0)
+local levels = lockstep "measure raid --lose 2,5":exits(0)
 levels:says "0 6 0 + 1 0 (0)"
 levels:says "5 5 2 + 2 6 (6) 0 (0) 0 (0) 240 of 720 0"
 levels:says "6 4 3 + 3 6 (6) 15 (15) 0 (0)"
 levels:says "10 3 0 + 2 6 (6) 12 (12) 8 (8)"
+levels:says "RAID 5 loses 7 of":says "RAID 6 loses 0 of":says "RAID 10 loses 0 of"

@@ -4,6 +4,7 @@ scenario "a candidate goes round the ring, and past the dead"
 chapter "groups"
 covers "GRP-2"
 
+picture { hide = "coordinator,times" }
 group { protocol = "ring-election", nodes = 5, elections = { "200ms", "200ms", "200ms", "200ms", "200ms" } }
 
 wait "1s"
@@ -14,4 +15,6 @@ wait "P4 sends ELECTION to 1 with node=4"
 wait "P4 receives ELECTION from 3 with node=4"
 wait "P4 receives ELECTED from 3"
 expect(count "any sends ELECTED" - before == 4, "each has passed the result on once")
+local nodes = { 1, 2, 3, 4, { 5, colour = "red", note = "crashed" } }
+draw { title = "the result goes round", ring = 5, nodes = nodes, messages = "ELECTED" }
 ask("P2", "PUBLISH jobs first"):answers "OK"

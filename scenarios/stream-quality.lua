@@ -8,6 +8,10 @@ scenario "six remedies for a stream: bucket, priority, jitter buffer, interleavi
 chapter "messaging"
 covers "CM-5"
 
+local playout = lockstep "measure playout --delays 4,6,3,9,7,4,8,19,6,5 --buffer 12 --lose 9,10,11,12":exits(0)
+playout:says "8 35 54 never":says "in order, the longest gap in frames is 4"
+playout:says "interleaved, the longest gap in frames is 1"
+
 local stream = lockstep "measure stream --quick":exits(0)
 stream:says "no bucket 80 (80)"
 stream:says "through a bucket of 8 0.0 0 0"

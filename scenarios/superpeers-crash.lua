@@ -5,7 +5,19 @@
 scenario "superpeers: a search, and the failure of a superpeer"
 chapter "naming"
 covers "NM-6"
-picture { hide = "timeouts,SEEN,HELLO,ATTACH,ACCEPT,REDIRECT" }
+picture { hide = "timeouts,SEEN,HELLO,ATTACH,ACCEPT,REDIRECT,chart" }
+
+-- Who is attached to whom, and the messages since the last drawing.
+local function show(title)
+    local nodes, lines = {}, {}
+    for node = 1, 6 do
+        local superpeer = state(node) and tonumber(state(node).superpeer)
+        nodes[node] = { node, colour = not superpeer and "red" or superpeer == node and "amber" or nil }
+        lines[#lines + 1] = superpeer and superpeer ~= node and { superpeer, node } or nil
+    end
+    local legend = "amber: a superpeer; red: crashed"
+    draw { title = title, nodes = nodes, lines = lines, messages = "LOOKUP,GET,ANSWER", remarks = { legend } }
+end
 
 group { protocol = "superpeers", nodes = 6, with = "capacity=2" }
 wait "500ms"
@@ -16,6 +28,8 @@ wait "2 has indexed=1"
 
 picture { from = "here" }
 ask(4, "LOOKUP song"):answers "[6, 3]" -- P6 has it, three hops away
+show "a search"
 crash(2)
 wait("3 has superpeer=3 peers=1 indexed=1", "2s")
 ask(4, "GET song"):answers "7"
+show "P2 has crashed"

@@ -8,14 +8,32 @@
 scenario "nested transactions: a child aborts, another commits, and the parent has the last word"
 chapter "transactions"
 covers "TX-2"
-picture { hide = "messages,deliveries,timeouts" }
+picture { hide = "messages,deliveries,timeouts,chart" }
+
+-- The tree of transactions follows from the commands and their answers.
+local nodes, lines, open
 
 local function say(command, answer)
     ask("S1", command, 1):answers(answer)
+    local inner = open[#open]
+    if command == "TX.BEGIN" then
+        local node = { "T" .. #nodes + 1 }
+        nodes[#nodes + 1], open[#open + 1], lines[#lines + 1] = node, node, inner and { inner[1], node[1] }
+    elseif command == "TX.COMMIT" or command == "TX.ABORT" then
+        inner.note = command == "TX.COMMIT" and "commits" or "aborts"
+        inner.colour, open[#open] = inner.note == "commits" and "green" or "red", nil
+    elseif inner and command:sub(1, 4) ~= "MGET" then
+        inner[2] = command
+    elseif #nodes > 0 and not inner then
+        local title = "the parent " .. nodes[1].note
+        draw { title = title, nodes = nodes, lines = lines, remarks = { command, "⇒ " .. answer } }
+        nodes, lines = {}, {}
+    end
 end
 
 local function book(title)
     group { protocol = "raft", nodes = 1, title = title }
+    nodes, lines, open = {}, {}, {}
     wait "S1 leads"
     say("MSET seats 5 ritz 0 inn 3", "OK")
     picture { from = "here" }

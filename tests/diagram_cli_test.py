@@ -226,11 +226,22 @@ def check_lessons(roots):
                          "logical-clocks": ["ts(m3)=60 C=61", "ts(m4)=69 C=70", "C=16 [1 1 0]", "C=20 [0 0 1]"],
                          "tmr-circuit": ["11 D1 11 D1 11 D1 V1 stuck V1 V1 1 D2 23 D2 23 D2", "the answer 47",
                                          "V1 stuck 1 D2 1 D2 1 D2 V2 3 D3", "the answer 3"],
-                         "raft-figure-8": ["RAFT-4"]}.items():
+                         "paxos-ladder-when-to-execute": ["ACCEPT 2: x=new", "LEARN 2", "ACCEPT b=1"],
+                         "call-normal-case": ["02 00 00 00 00 00 00 00", "61 64 64"],
+                         "conits-figure": ["numerical deviation (1, 5)", "numerical deviation (3, 6)"],
+                         "byzantine-four-generals": ["P3 lies: VALUE 1", "P3 lies: VALUE 0", "P2 heard 1 2 0 4"],
+                         "tmr-two-liars": ["REPLY 11", "REPLY 14"],
+                         "clock-drift": ["its clock runs 1 % slow", "settings: rho="],
+                         "fallacy-3-homogeneous": ["its clock jumps 24 h ahead"],
+                         "locate-hierarchy": ["P1 root e: P3", "1\u20134: LOOKUP e", "e: P2+P3"],
+                         "name-graph": ["steen", "secret", "/home/steen"],
+                         "raft-figure-8": ["S3 1.1 2.1 S4 1.1 S5, down 1.1 2.2", "S5 leads 1.1 2.2 3.4"]}.items():
         for point in points:
             check(point in words[name], f"{name} does not show '{point}'")
     for name, text in words.items():
         check(not re.search(r"\d{10}", text), f"{name} shows a huge number")
+    check("P3 garbles VECTOR: instance=" in words["byzantine-three-generals"], "a true vector is called a lie")
+    check("LEADER" not in words["call-idempotent"], "a lone server is drawn as a leader")
     check("ACK 1" not in words["raft-leader-crash-before-replication"], "the answer to a heartbeat is drawn")
     check(not groups_of(roots["pbft-three-replicas"], "message lost"), "what a lie replaces is drawn as lost")
     check(texts_of(roots["hierarchical-multicast-coordinator-crashes"], "head") == ["P1", "P2", "P4", "P5"],
@@ -313,6 +324,7 @@ def check_scenarios(folder):
 def check_choice_of_run(folder):
     root, said = scenario(folder, "raft-figure-8", "--run", "1")
     check(not groups_of(root, "violation"), "--run does not choose")
+    check("RAFT-4" in words_of(scenario(folder, "raft-figure-8", "--run", "3")[0]), "drawings hide a violation")
     check(said == lockstep("run", "raft-figure-8")[0].decode(), "a picture changes what a scenario says")
     script = 'for n = 1, 3 do group { protocol = "raft", nodes = 3 } wait "1 leads" expect(n ~= 2, "odd") end'
     path = os.path.join(folder, "second.lua")

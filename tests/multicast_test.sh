@@ -23,11 +23,11 @@ cmp "$work/one.svg" "$work/other.svg"
 python3 -c 'import sys, xml.dom.minidom; xml.dom.minidom.parse(sys.argv[1])' "$work/one.svg"
 says 2 "no measurement 'feeback'" measure feeback
 says 2 "name one measurement" measure
-for name in raid logging stable; do
+for name in crc logging; do
     says 1 "nothing to draw" measure "$name" --plot "$work/one.svg"
 done
 cmp "$work/one.svg" "$work/other.svg"
-says 1 "nothing to draw" measure raid --plot "$work/none.svg"
+says 1 "nothing to draw" measure logging --plot "$work/none.svg"
 test ! -e "$work/none.svg"
 says 1 "cannot write the plot" measure feedback --plot "$work/no/such.svg"
 

@@ -74,14 +74,44 @@ static void prepare_sound(struct arguments *arguments, const struct measurement 
     subcommand_refuse(&cli_measure, "cannot make the folder %s: %s; choose another --output", folder, strerror(errno));
 }
 
+static void check_example(const struct measure_options *options, const char *name)
+{
+    bool playout = strcmp(name, "playout") == 0;
+    if ((options->word != NULL || options->flip.count > 0) && strcmp(name, "secded") != 0)
+        subcommand_refuse(&cli_measure, "--word and --flip are only for `lockstep measure secded`");
+    if ((options->delays.count > 0 || options->buffer_ms != MEASURE_BUFFER_MS) && !playout)
+        subcommand_refuse(&cli_measure, "--delays and --buffer are only for `lockstep measure playout`");
+    if (options->lose.count > 0 && !playout && strcmp(name, "raid") != 0)
+        subcommand_refuse(&cli_measure, "--lose is only for `lockstep measure raid` and `lockstep measure playout`");
+}
+
+static const char *take_list(void *field, const struct option *option, const char *value)
+{
+    static const char expected[] = "up to 32 whole numbers between commas, such as 2,5";
+    struct measure_list *list = field;
+    (void)option;
+    list->count = 0;
+    do {
+        size_t digits = strspn(value, "0123456789");
+        if (digits == 0 || digits > 9 || list->count == MEASURE_LIST_MAX)
+            return expected;
+        list->values[list->count++] = (uint32_t)strtoul(value, NULL, 10);
+        value += digits;
+    } while (*value++ == ',');
+    return value[-1] == '\0' ? NULL : expected;
+}
+
 static int measure(int argc, char **argv)
 {
-    struct arguments arguments = {
-        .options = {.seed = 1, .tables = stdout, .progress = isatty(STDERR_FILENO) ? stderr : NULL}};
+    struct arguments arguments = {.options = {.seed = 1,
+                                              .buffer_ms = MEASURE_BUFFER_MS,
+                                              .tables = stdout,
+                                              .progress = isatty(STDERR_FILENO) ? stderr : NULL}};
     if (subcommand_read(&cli_measure, &arguments, argc, argv) != 1)
         subcommand_refuse(&cli_measure, "name one measurement; `lockstep measure --help` lists them");
     const struct measurement *measurement = named(argv[1]);
     subcommand_spare_files(&cli_measure, arguments.wav, &arguments.plot, 1);
+    check_example(&arguments.options, measurement->name);
     prepare_sound(&arguments, measurement);
     arguments.options.quick |= arguments.options.brief;
     bool is_new = false;
@@ -111,6 +141,15 @@ static const struct option options[] = {
     {"wav", 0, OPTION_TEXT, "FILE", AT(wav), 1, .help = "for `stream`, the sound to send instead of a tone"},
     {"output", 0, OPTION_TEXT, "DIR", AT(options.folder), 1,
      .help = "for `stream`, a directory that gets the sound that arrives, and a plot for each remedy"},
+    {"word", 0, OPTION_TEXT, "BITS", AT(options.word), 1, .help = "for `secded`, the data to encode, such as 1011"},
+    {"flip", 0, OPTION_OWN, "LIST", AT(options.flip), .take = take_list,
+     .help = "for `secded`, the bits of the word that flip one after the other, such as 5,3,6"},
+    {"lose", 0, OPTION_OWN, "LIST", AT(options.lose), .take = take_list,
+     .help = "the disks that `raid` loses, or the packets that `playout` loses, such as 2,5"},
+    {"delays", 0, OPTION_OWN, "LIST", AT(options.delays), .take = take_list,
+     .help = "for `playout`, how many milliseconds each packet takes, such as 4,6,19"},
+    {"buffer", 0, OPTION_NUMBER, "MS", AT(options.buffer_ms), 0, 1000,
+     .help = "for `playout`, how many milliseconds after its sending a packet is played"},
     {0}};
 
 const struct subcommand cli_measure = {

@@ -8,6 +8,8 @@
 
 #include "lab/cli/cli.h"
 #include "lab/cli/scenario_commands.h"
+#include "lab/measure/plot.h"
+#include "lab/sketch/sketch.h"
 
 struct drawing {
     const char *who;
@@ -87,7 +89,8 @@ static int draw_runs(struct drawing *drawing, struct scenario_report *rehearsed)
     return CLI_USAGE;
 }
 
-/* Of a script without a group: the first plot, or else what the commands and the script have printed. */
+/* Of a script without a group: its drawings, or the first plot, or else what the commands and the script have printed.
+ */
 static int draw_commands(struct drawing *drawing)
 {
     const struct pictures *pictures = drawing->pictures;
@@ -100,16 +103,20 @@ static int draw_commands(struct drawing *drawing)
     char *lines = NULL;
     size_t size;
     FILE *text = drawing->options.tools.lines = open_memstream(&lines, &size);
-    FILE *file = text != NULL ? fopen(pictures->diagram_path, "w") : NULL;
+    struct sketch *sketch = drawing->options.tools.sketch = calloc(1, sizeof *sketch);
+    FILE *file = text != NULL && sketch != NULL ? fopen(pictures->diagram_path, "w") : NULL;
     drawing->out->began = file != NULL;
     if (file != NULL)
         scenario_run(&drawing->options, &drawing->out->report);
     bool written = text != NULL && fclose(text) == 0 && file != NULL;
-    if (written && drawing->commands.plot != NULL)
-        fputs(drawing->commands.plot, file);
+    if (written && sketch->count > 0)
+        sketch_write_svg(sketch, span_string(drawing->title), file);
+    else if (written && drawing->commands.plot != NULL)
+        plot_write_under(drawing->title, drawing->commands.plot, file);
     else if (written)
         diagram_write_lines(drawing->title, lines, file);
     free(lines);
+    free(sketch);
     written = written && !ferror(file);
     if (file != NULL && fclose(file) == 0 && written)
         return CLI_OK;
@@ -126,7 +133,8 @@ static int draw(struct drawing *drawing)
         memcpy(drawing->title, report.title, sizeof drawing->title);
     else
         snprintf(drawing->title, sizeof drawing->title, "%.*s", (int)strcspn(name, "."), name);
-    return report.runs == 0 && report.commands > 0 ? draw_commands(drawing) : draw_runs(drawing, &report);
+    return report.runs == 0 && report.commands + report.drawings > 0 ? draw_commands(drawing)
+                                                                     : draw_runs(drawing, &report);
 }
 
 int scenario_draw(const char *who, struct scenario_options options, struct pictures *pictures, uint32_t run,

@@ -7,6 +7,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "lab/sketch/sketch.h"
 #include "trace/diagram/diagram_internal.h"
 #include "lessons/commit/commit_machine.h"
 
@@ -36,8 +37,9 @@ static void draw_arrow(FILE *out, const struct point *points, size_t count, bool
     fprintf(out, "<path class=\"ask\"%s d=\"", dashed ? " stroke-dasharray=\"5 4\"" : "");
     for (size_t i = 0; i < count; i++)
         fprintf(out, "%c%.0f %.0f", i == 0 ? 'M' : 'L', points[i].x, points[i].y);
-    fprintf(out, "\"/><path class=\"dot\" transform=\"translate(%.0f %.0f) rotate(%.0f)\" d=\"M0 0l-11 -5v10z\"/>\n",
-            tip.x, tip.y, atan2(tip.y - before.y, tip.x - before.x) * 180 / M_PI);
+    fputs("\"/><path class=\"dot\" d=\"M0 0l-11 -5v10z\" transform=\"", out);
+    sketch_write_heading(out, (struct sketch_point){before.x, before.y}, (struct sketch_point){tip.x, tip.y});
+    fputs("\"/>\n", out);
 }
 
 /* `at` is the left end of its lowest line. */

@@ -1,114 +1,38 @@
-/* A diagram as SVG: its style, and the sheet on which its runs stand. A sheet of stories is given the shape of a slide
+/* A diagram as SVG: the sheet on which its runs and drawings stand. A sheet of stories is given the shape of a slide
  * as far as possible: runs stand side by side, and a long one is cut into parts that do. */
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "lab/diagram/diagram_drawings.h"
 #include "lab/diagram/diagram_figure.h"
+#include "lab/diagram/diagram_frame.h"
 #include "trace/diagram/diagram_internal.h"
 
-enum { EDGE = 14, GAP = 22, LEGEND_HEIGHT = 19, HEADS_HEIGHT = 36, HEADING_HEIGHT = 17, TITLE_HEIGHT = 22 };
+enum { EDGE = 14, GAP = 22, LEGEND_HEIGHT = 19, HEADS_HEIGHT = 36 };
 enum { FRAME_HEIGHT = 66 /* of title and legend */ };
 enum { STRETCH_STEP = 6, SMALL_STRETCH_MAX = 24, STRETCH_MAX = 72 };
+enum { DRAWINGS_WIDTH_MIN = 1100 }; /* in which the drawings below the runs may stand side by side */
 enum { SHEET_WIDTH_MIN = 720, UNCUT_HEIGHT = 600 /* a story of this height fits a slide as it is */ };
-
-#define TITLE_CHARACTER_WIDTH 10.85
-#define HEADING_CHARACTER_WIDTH 8.45
-
-void diagram_text(FILE *out, struct span text)
-{
-    for (size_t i = 0; i < text.size; i++) {
-        switch (text.data[i]) {
-        case '<':
-            fputs("&lt;", out);
-            break;
-        case '>':
-            fputs("&gt;", out);
-            break;
-        case '&':
-            fputs("&amp;", out);
-            break;
-        case '"':
-            fputs("&quot;", out);
-            break;
-        default:
-            putc(text.data[i], out);
-        }
-    }
-}
-
-static void write_colours(FILE *out, bool dark)
-{
-    static const char rules[] =
-        "text,.dot,.checkpoint{fill:$ink}.dim,.time,.vector,.plain,.is{fill:$dim}.back,.fold,.tentative{fill:$back}\n"
-        ".line{stroke:$line}.hatch,.fold{stroke:$dim}.ask,.checkpoint{stroke:$ink}.bad,.back-arrow{stroke:$bad}\n"
-        ".erase,.veil,.delivered{stroke:$back}.delivered,.delivery{fill:$m2}.recovery-line{stroke:$m2}.rule{stroke:$edge}\n"
-        ".grave,.broken,.undone,.back-tip{fill:$bad}.fault,.markdot{fill:$warn}.cut{fill:$cut}\n"
-        ".faulty,.cutlane,.held{fill:$lane}.clock{fill:$m4}\n";
-    diagram_write_rules(out, rules, dark);
-    for (int i = 0; i < DIAGRAM_COLOURS; i++) {
-        char rule[128];
-        snprintf(rule, sizeof rule, ".m%d{stroke:$m%d}.f%d,.t%d,.s%d{fill:$m%d}", i, i, i, i, i, i);
-        diagram_write_rules(out, rule, dark);
-    }
-    putc('\n', out);
-}
-
-static void write_style(FILE *out)
-{
-    fputs("<style>\n"
-          "text{font-size:13px;font-family:ui-monospace,SFMono-Regular,Menlo,Consolas,'DejaVu Sans Mono',monospace}\n"
-          ".title,.heading,.head,.said,.grave,.fault,.role,.delivery,.clock{font-weight:600}\n"
-          ".remark,.change{font-style:italic}\n"
-          ".title{font-size:18px}.heading{font-size:14px}.head{font-size:16px;text-anchor:middle}\n"
-          ".is{font-size:11px;text-anchor:middle}.time{text-anchor:end;font-size:11px}\n"
-          ".line{stroke-width:1.5;fill:none}.fold{stroke-dasharray:2 4}.erase{stroke-width:12}\n"
-          ".ask{stroke-width:1.4;fill:none}.state{opacity:.38}.broken{opacity:.14}.hatch{stroke-width:1.6}\n"
-          ".arrow{stroke-width:1.4;fill:none}.again .arrow{stroke-dasharray:2 3}.lost .arrow{stroke-dasharray:5 3}\n"
-          ".late{opacity:.55}.bad,.back-arrow{stroke-width:2;fill:none}.crash{stroke-width:3}\n"
-          ".veil{stroke-width:14;stroke-opacity:.85}.across .veil{stroke-width:16;stroke-opacity:1}\n"
-          ".checkpoint{stroke-width:1.5}.undone{opacity:.22}.layer{stroke-width:1.5;fill-opacity:.12}\n"
-          ".recovery-line{stroke-width:3;fill:none;stroke-dasharray:8 4}\n"
-          ".down{fill:url(#hatch);opacity:.55}.paused{fill:url(#hatch)}\n",
-          out);
-    write_colours(out, false);
-    fputs("@media (prefers-color-scheme:dark){", out);
-    write_colours(out, true);
-    fputs("}\n</style>\n"
-          "<defs><pattern id=\"hatch\" width=\"5\" height=\"5\" patternTransform=\"rotate(45)\" "
-          "patternUnits=\"userSpaceOnUse\"><path class=\"hatch\" d=\"M0 0V5\"/></pattern></defs>\n",
-          out);
-}
 
 /* ---- the sheet ---- */
 
 struct sheet {
     struct diagram runs[DIAGRAM_RUNS_MAX];
     uint32_t run_count;
-    uint32_t across;    /* parts that stand side by side */
-    struct span layers; /* of the block diagram, which stands to the left of the runs */
-    double left;        /* where the runs begin */
+    uint32_t across;         /* parts that stand side by side */
+    struct span layers;      /* of the block diagram, which stands to the left of the runs */
+    struct sketch *drawings; /* which stand below the block diagram, or below the runs */
+    bool drawings_below;
+    double left; /* where the runs begin */
     double width;
     FILE *out; /* NULL: it is only measured */
 };
 
-/* Lines of large letters from `top` down. Returns where they end. */
-static double write_large(FILE *out, const char *class, struct span text, double x, double top, double width)
-{
-    bool title = strcmp(class, "title") == 0;
-    double height = title ? TITLE_HEIGHT : HEADING_HEIGHT;
-    struct diagram_pen pen = {.out = out,
-                              .x = x,
-                              .y = top + height - 5,
-                              .bare = true,
-                              .leading = height - DIAGRAM_TEXT_HEIGHT,
-                              .width = (size_t)(width / (title ? TITLE_CHARACTER_WIDTH : HEADING_CHARACTER_WIDTH))};
-    diagram_write(&pen, class, text);
-    return pen.y - height + 5;
-}
-
-/* The only run of a scenario needs none, unless the script gave it one or a rule is switched off. */
-static struct span heading_of(const struct sheet *sheet, const struct diagram *run, uint32_t part)
+/* The only run of a scenario needs none, unless the script gave it one or a rule is switched off. Its settings then
+ * belong in the legend. */
+static struct span heading_of(const struct sheet *sheet, const struct diagram *run, uint32_t part,
+                              struct span *settings)
 {
     struct span heading = run->story.heading, rest = heading, word;
     if (part > 0)
@@ -117,7 +41,14 @@ static struct span heading_of(const struct sheet *sheet, const struct diagram *r
         return heading;
     diagram_next_word(&rest, ',', &word);
     diagram_take(&rest, " ");
-    return rest;
+    for (heading = rest; heading.size > 0; span_take(&heading, 1)) {
+        struct span broken = heading;
+        if (diagram_take(&broken, "broken on purpose: "))
+            return rest;
+    }
+    if (settings != NULL)
+        *settings = rest;
+    return heading;
 }
 
 static void draw_part(struct diagram *run, uint32_t part, double x, double y, FILE *out)
@@ -154,8 +85,8 @@ static double draw_tier(struct sheet *sheet, struct place *at, double top)
     struct place end = *at;
     for (uint32_t i = 0; i < sheet->across && end.run < sheet->run_count; i++, end = next_place(sheet, end)) {
         const struct diagram *run = &sheet->runs[end.run];
-        heads = fmax(heads, write_large(sheet->out, end.part > 0 ? "heading dim" : "heading",
-                                        heading_of(sheet, run, end.part), x, top, run->width));
+        heads = fmax(heads, diagram_write_large(sheet->out, end.part > 0 ? "heading dim" : "heading",
+                                                heading_of(sheet, run, end.part, NULL), x, top, run->width));
         x += run->width + GAP;
     }
     sheet->width = fmax(sheet->width, x - GAP + EDGE);
@@ -172,13 +103,23 @@ static double draw_tier(struct sheet *sheet, struct place *at, double top)
 static double draw_tiers(struct sheet *sheet, double top)
 {
     double bottom = diagram_draw_layers(sheet->out, sheet->layers, EDGE, top + EDGE) + EDGE;
+    if (sheet->drawings->count > 0 && !sheet->drawings_below) {
+        bottom = sheet->layers.size > 0 ? bottom : top;
+        bottom += sketch_draw(sheet->out, sheet->drawings, EDGE, bottom, sheet->left - GAP - EDGE).height + EDGE;
+    }
     for (struct place at = {0}; at.run < sheet->run_count;) {
         if (sheet->out != NULL && (at.run > 0 || at.part > 0))
             fprintf(sheet->out, "<path class=\"rule\" d=\"M%.1f %.1fH%.1f\"/>\n", sheet->left, top - 5,
                     sheet->width - EDGE);
         top = draw_tier(sheet, &at, top) + EDGE;
     }
-    return fmax(top, bottom);
+    bottom = fmax(top, bottom);
+    if (!sheet->drawings_below)
+        return bottom;
+    struct sketch_size size = sketch_draw(sheet->out, sheet->drawings, EDGE, bottom,
+                                          fmax(sheet->width, DRAWINGS_WIDTH_MIN) - 2 * EDGE);
+    sheet->width = fmax(sheet->width, size.width + 2 * EDGE);
+    return bottom + size.height + EDGE;
 }
 
 /* Cuts each story into parts of about that height at most. Returns the number of all parts. */
@@ -229,6 +170,7 @@ struct arrangement {
     enum diagram_wrap wrap;
     double part_height;
     uint32_t across;
+    bool drawings_below;
     double size; /* the width of a slide that holds it, and more for what makes it harder to read */
 };
 
@@ -255,9 +197,17 @@ static void try_arrangements(struct sheet *sheet, enum diagram_wrap wrap, struct
             double size = fmax(high, sheet->width) * (1 + 0.1 * (count - sheet->run_count));
             size *= wrap == WRAP_NARROW ? 1.04 : 1;
             if (size < best->size)
-                *best = (struct arrangement){wrap, height, across, size};
+                *best = (struct arrangement){wrap, height, across, sheet->drawings_below, size};
         }
     }
+}
+
+static void place_drawings(struct sheet *sheet, bool below)
+{
+    double aside = fmax(diagram_layers_width(sheet->layers),
+                        below ? 0 : sketch_draw(NULL, sheet->drawings, 0, 0, 0).width);
+    sheet->drawings_below = below;
+    sheet->left = EDGE + (aside > 0 ? aside + GAP : 0);
 }
 
 /* Takes the arrangement that a slide of 16:9 shows largest. */
@@ -265,12 +215,15 @@ static void arrange(struct sheet *sheet)
 {
     struct arrangement best = {.size = INFINITY};
     sheet->layers = sheet->runs[0].story.told ? sheet->runs[0].story.layers : (struct span){0};
-    sheet->left = EDGE + (sheet->layers.size > 0 ? diagram_layers_width(sheet->layers) + GAP : 0);
-    try_arrangements(sheet, WRAP_USUAL, &best);
-    if (sheet->runs[0].story.told)
-        try_arrangements(sheet, WRAP_WIDE, &best);
-    if (sheet->runs[0].story.told && best.size > UNCUT_HEIGHT * 16.0 / 9)
-        try_arrangements(sheet, WRAP_NARROW, &best);
+    for (int below = 0; below <= (sheet->drawings->count > 0); below++) {
+        place_drawings(sheet, below);
+        try_arrangements(sheet, WRAP_USUAL, &best);
+        if (sheet->runs[0].story.told)
+            try_arrangements(sheet, WRAP_WIDE, &best);
+        if (sheet->runs[0].story.told && best.size > UNCUT_HEIGHT * 16.0 / 9)
+            try_arrangements(sheet, WRAP_NARROW, &best);
+    }
+    place_drawings(sheet, best.drawings_below);
     wrap_captions(sheet, best.wrap);
     cut(sheet, best.part_height);
     sheet->across = best.across;
@@ -317,8 +270,9 @@ static void write_entry(struct legend *at, const char *drawing, const char *word
     }
     if (drawing != NULL)
         fprintf(at->sheet->out, "<g transform=\"translate(%.1f %.1f)\">%s</g>", at->x, at->y, drawing);
-    fprintf(at->sheet->out, "<text class=\"dim\" x=\"%.1f\" y=\"%.1f\">%s</text>\n", at->x + indent, at->y + 4.5,
-            words);
+    fprintf(at->sheet->out, "<text class=\"dim\" x=\"%.1f\" y=\"%.1f\">", at->x + indent, at->y + 4.5);
+    diagram_text(at->sheet->out, span_string(words));
+    fputs("</text>\n", at->sheet->out);
     at->x += width + GAP;
 }
 
@@ -388,6 +342,13 @@ static double write_legend(const struct sheet *sheet, double top)
             write_entry(&at, signs[sign].drawing, signs[sign].words);
     write_entry(&at, NULL, "time runs down, not to scale");
     write_left_out(&at);
+    struct span settings = {0};
+    struct words words = {.length = 0};
+    heading_of(sheet, &sheet->runs[0], 0, &settings);
+    words_add_string(&words, "settings: ");
+    words_add(&words, settings);
+    if (settings.size > 0)
+        write_entry(&at, NULL, words.text);
     return at.y + LEGEND_HEIGHT;
 }
 
@@ -402,10 +363,28 @@ static const struct diagram_figure *figure_of(const struct diagram *run)
     return trace_first_violation(run->trace) == TRACE_NONE ? diagram_figure_find(name) : NULL;
 }
 
+/* Whether the drawings are all that the script wants. A run that has gone wrong is shown as it went. */
+static bool has_only_drawings(const struct sheet *sheet)
+{
+    const struct diagram *run = &sheet->runs[0];
+    for (uint32_t i = 0; i < run->trace->item_count; i++) {
+        struct span text = trace_text(run->trace, run->trace->items[i].text);
+        if (diagram_is_mark(&run->trace->items[i], WORLD_MARK_NOTE) && diagram_take(&text, TRACE_MISSED))
+            return false;
+    }
+    return sheet->drawings->count > 0 && diagram_hides(run, span_string("chart")) &&
+           trace_first_violation(run->trace) == TRACE_NONE;
+}
+
 /* The body is drawn in memory first: only then is it known how high it is. False: there is none. */
 static bool write_sheet(struct sheet *sheet, FILE *out)
 {
     const struct trace *trace = sheet->runs[0].trace;
+    struct span title = trace->title != TRACE_NONE ? trace_text(trace, trace->title) : span_string("trace");
+    if (has_only_drawings(sheet)) {
+        sketch_write_svg(sheet->drawings, title, out);
+        return true;
+    }
     char *body = NULL;
     size_t size = 0;
     const struct diagram_figure *figure = figure_of(&sheet->runs[0]);
@@ -416,8 +395,7 @@ static bool write_sheet(struct sheet *sheet, FILE *out)
     sheet->out = open_memstream(&body, &size);
     if (sheet->out == NULL)
         return false;
-    struct span title = trace->title != TRACE_NONE ? trace_text(trace, trace->title) : span_string("trace");
-    double top = write_large(sheet->out, "title", title, EDGE, 10, sheet->width - 2 * EDGE);
+    double top = diagram_write_large(sheet->out, "title", title, EDGE, 10, sheet->width - 2 * EDGE);
     double height;
     if (figure == NULL)
         height = write_legend(sheet, draw_tiers(sheet, top + 8));
@@ -427,11 +405,7 @@ static bool write_sheet(struct sheet *sheet, FILE *out)
         height = figure->draw_runs(sheet->out, top + 8, sheet->runs, sheet->run_count);
     bool good = fclose(sheet->out) == 0;
     if (good) {
-        fprintf(out,
-                "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 %.0f %.0f\" width=\"%.0f\" height=\"%.0f\">\n",
-                sheet->width, height, sheet->width, height);
-        write_style(out);
-        fprintf(out, "<rect class=\"back\" width=\"%.0f\" height=\"%.0f\" rx=\"8\"/>\n", sheet->width, height);
+        diagram_begin_svg(out, sheet->width, height);
         fwrite(body, 1, size, out);
         fputs("</svg>\n", out);
     }
@@ -460,15 +434,18 @@ static void release(struct diagram *run)
 enum diagram_result diagram_write_runs(const struct trace *const *traces, uint32_t count,
                                        const struct diagram_options *options, FILE *out)
 {
-    struct sheet sheet = {.run_count = count};
-    bool room = true;
+    struct sheet sheet = {.run_count = count, .drawings = calloc(1, sizeof *sheet.drawings)};
+    bool room = sheet.drawings != NULL;
     for (uint32_t i = 0; i < count; i++) {
         sheet.runs[i] = (struct diagram){.trace = traces[i], .options = options};
         room = room && prepare(&sheet.runs[i]);
+        if (room)
+            diagram_add_drawings(&sheet.runs[i], sheet.drawings);
     }
     room = room && write_sheet(&sheet, out);
     for (uint32_t i = 0; i < count; i++)
         release(&sheet.runs[i]);
+    free(sheet.drawings);
     if (!room)
         return DIAGRAM_NO_MEMORY;
     return fflush(out) == 0 && !ferror(out) ? DIAGRAM_OK : DIAGRAM_NOT_WRITTEN;

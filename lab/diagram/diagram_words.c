@@ -165,6 +165,32 @@ static void write_deed(struct diagram *diagram, const struct trace_item *item, c
 
 /* ---- messages ---- */
 
+/* A traitor may change a field that the label does not show. The label is then no lie, so this names the field. */
+static void add_alteration(struct diagram *diagram, const struct trace_item *item, const struct trace_deed *sent,
+                           struct span label, struct words *out)
+{
+    struct words honest = {.length = 0};
+    diagram_label(diagram, sent->name, sent->text, true, &honest);
+    diagram_add_member(diagram, item->from, out);
+    if (!span_equal(words_span(&honest), label)) {
+        words_add_string(out, " lies: ");
+        words_add(out, label);
+        return;
+    }
+    words_add_string(out, " garbles ");
+    words_add(out, trace_text(diagram->trace, item->name));
+    struct span fields = trace_text(diagram->trace, item->text), name;
+    for (struct span field; diagram_next_word(&fields, ' ', &field);) {
+        struct span value = field;
+        if (diagram_next_word(&value, '=', &name) &&
+            !span_equal(value, diagram_field(trace_text(diagram->trace, sent->text), name))) {
+            words_add_string(out, ": ");
+            words_add(out, field);
+            return;
+        }
+    }
+}
+
 /* Where no sending in the picture says what has come, or something else has come than was sent. */
 static void write_reception(struct diagram *diagram, const struct trace_item *item, struct diagram_pen *pen)
 {
@@ -178,14 +204,11 @@ static void write_reception(struct diagram *diagram, const struct trace_item *it
     struct words label = {.length = 0}, words = {.length = 0};
     diagram_label(diagram, item->name, sent != NULL ? sent->text : item->text, true, &label);
     if (altered) {
-        diagram_add_member(diagram, item->from, &words);
-        words_add_string(&words, " lies: ");
-    }
-    words_add(&words, words_span(&label));
-    if (altered) {
+        add_alteration(diagram, item, &diagram->trace->deeds[arrow->deed], words_span(&label), &words);
         diagram_write(pen, "label grave", words_span(&words));
         return;
     }
+    words_add(&words, words_span(&label));
     words_add_string(&words, " from ");
     diagram_add_member(diagram, item->from, &words);
     write_coloured(pen, "label", words_span(&label), &words);
@@ -357,6 +380,29 @@ static struct span fault_in_words(struct span fault)
     return fault;
 }
 
+/* "the clock jumps by -3600000 ms" and "the clock drifts by 10000 ppm", in the largest unit that loses nothing. False:
+ * it is another fault. */
+static bool add_clock_fault(struct span fault, struct words *out)
+{
+    static const struct unit {
+        uint64_t size;
+        const char *name;
+    } times[] = {{3600000, " h"}, {60000, " min"}, {1000, " s"}, {1, " ms"}}, rates[] = {{10000, " %"}, {1, " ppm"}};
+    bool jumps = diagram_take(&fault, "the clock jumps by ");
+    if (!jumps && !diagram_take(&fault, "the clock drifts by "))
+        return false;
+    bool back = diagram_take(&fault, "-");
+    uint64_t amount = diagram_number(fault);
+    const struct unit *unit = jumps ? times : rates;
+    while (amount % unit->size != 0)
+        unit++;
+    words_add_string(out, jumps ? "its clock jumps " : "its clock runs ");
+    words_add_number(out, amount / unit->size);
+    words_add_string(out, unit->name);
+    words_add_string(out, jumps ? (back ? " back" : " ahead") : (back ? " slow" : " fast"));
+    return true;
+}
+
 /* Takes what stands before the first `part` off the text, and `part` too. False: there is none. */
 static bool take_until(struct span *text, const char *part, struct span *before)
 {
@@ -413,7 +459,8 @@ static void write_mark(const struct diagram *diagram, const struct trace_item *i
         bool fault = item->mark == WORLD_MARK_FAULT || item->mark == WORLD_MARK_FAULT_END;
         words_add_string(&words,
                          fault && !told && text.size > 0 && memchr(text.data, ':', text.size) == NULL ? "fault: " : "");
-        diagram_add_sentence(diagram, told ? fault_in_words(text) : text, &words);
+        if (!told || !add_clock_fault(text, &words))
+            diagram_add_sentence(diagram, told ? fault_in_words(text) : text, &words);
         diagram_write(pen, "words fault", words_span(&words));
     }
 }

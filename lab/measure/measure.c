@@ -3,6 +3,9 @@
 
 #include <math.h>
 #include <stdarg.h>
+#include <stdlib.h>
+
+#include "lab/sketch/sketch.h"
 
 /* X(name): there is a `const struct measurement name_measurement`. */
 #define MEASUREMENT_LIST(X)                                                                                            \
@@ -25,6 +28,7 @@
     X(locating)                                                                                                        \
     X(shapes)                                                                                                          \
     X(stream)                                                                                                          \
+    X(playout)                                                                                                         \
     X(raid)                                                                                                            \
     X(stable)                                                                                                          \
     /* a new one goes above this line */
@@ -44,6 +48,25 @@ void measure_progress(const struct measure_options *options, const char *format,
     vfprintf(options->progress, format, arguments);
     va_end(arguments);
     fflush(options->progress);
+}
+
+bool measure_list_within(const struct measure_list *list, uint32_t least, uint32_t most)
+{
+    for (uint32_t i = 0; i < list->count; i++)
+        if (list->values[i] < least || list->values[i] > most)
+            return false;
+    return true;
+}
+
+const char *measure_sketch(const struct measure_options *options, const char *title,
+                           const char *(*draw)(const struct measure_options *options, struct sketch *sketch))
+{
+    struct sketch *sketch = calloc(1, sizeof *sketch);
+    const char *wrong = sketch != NULL ? draw(options, sketch) : "there is not enough memory";
+    if (wrong == NULL && options->plot != NULL)
+        sketch_write_svg(sketch, span_string(title), options->plot);
+    free(sketch);
+    return wrong;
 }
 
 /* Welford's recurrence, which does not cancel. */

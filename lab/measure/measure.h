@@ -7,7 +7,15 @@
 #include <stdint.h>
 #include <stdio.h>
 
+struct sketch;
 struct wav;
+
+enum { MEASURE_LIST_MAX = 32, MEASURE_BUFFER_MS = 12 };
+
+/* Numbers that the user has given. None: the measurement takes its own example. */
+struct measure_list {
+    uint32_t count, values[MEASURE_LIST_MAX];
+};
 
 struct measure_options {
     uint64_t seed;
@@ -20,6 +28,12 @@ struct measure_options {
 
     const struct wav *sound; /* that `stream` sends; NULL: a tone */
     const char *folder;      /* that exists, for the files of `stream`; NULL: none are wanted */
+
+    const char *word;           /* the bits that `secded` encodes; NULL: its own */
+    struct measure_list flip;   /* bits of that word */
+    struct measure_list lose;   /* disks of `raid`, packets of `playout` */
+    struct measure_list delays; /* of the packets of `playout`, in milliseconds */
+    uint32_t buffer_ms;         /* of its jitter buffer */
 };
 
 struct measurement {
@@ -34,6 +48,12 @@ extern const struct measurement *const measurements[];
 /* Replaces the line of progress; "%s" with "" clears it, as before a table. */
 void measure_progress(const struct measure_options *options, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+
+bool measure_list_within(const struct measure_list *list, uint32_t least, uint32_t most);
+/* Has `draw` print an example and fill an empty sketch, which becomes the plot if one is wanted. Returns what a
+ * measurement's `run` does, as `draw` must. */
+const char *measure_sketch(const struct measure_options *options, const char *title,
+                           const char *(*draw)(const struct measure_options *options, struct sketch *sketch));
 
 /* The mean of independent trials. All zeros: there were none. */
 struct mean {

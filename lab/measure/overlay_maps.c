@@ -3,6 +3,7 @@
 #include <math.h>
 
 #include "lab/measure/swarm.h"
+#include "lab/sketch/sketch.h"
 #include "admin/table.h"
 #include "lessons/overlay/can.h"
 #include "lessons/overlay/chord.h"
@@ -30,8 +31,8 @@ struct spot {
 
 static struct spot spot_of(double id, double radius)
 {
-    double angle = id * 2 * acos(-1) / RING_SIZE;
-    return (struct spot){RING_X + radius * sin(angle), RING_Y - radius * cos(angle)};
+    struct sketch_point way = sketch_on_circle(id / RING_SIZE);
+    return (struct spot){RING_X + radius * way.x, RING_Y + radius * way.y};
 }
 
 /* An arrow that bends inwards, and stops short of both members. */
@@ -42,8 +43,9 @@ static void draw_hop(uint32_t from, uint32_t to, const char *colour, FILE *out)
     struct spot bend = spot_of(from + span / 2, fmax(0, RING_RADIUS - 100 - 16 * span));
     fprintf(out, "<path d='M%.0f %.0fQ%.0f %.0f %.0f %.0f' fill='none' stroke='%s' stroke-width='3.5'/>", a.x, a.y,
             bend.x, bend.y, b.x, b.y, colour);
-    fprintf(out, "<path d='M4 0l-17 -7v14z' transform='translate(%.0f %.0f) rotate(%.0f)' fill='%s'/>\n", b.x, b.y,
-            atan2(b.y - bend.y, b.x - bend.x) * 180 / acos(-1), colour);
+    fprintf(out, "<path d='M4 0l-17 -7v14z' fill='%s' transform='", colour);
+    sketch_write_heading(out, (struct sketch_point){bend.x, bend.y}, (struct sketch_point){b.x, b.y});
+    fputs("'/>\n", out);
 }
 
 static void draw_lookup(const struct swarm *swarm, uint32_t node, uint32_t key, const char *colour, int y, FILE *out)

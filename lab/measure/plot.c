@@ -2,12 +2,14 @@
 #include "lab/measure/plot.h"
 
 #include <math.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/panic.h"
+#include "trace/diagram/diagram_internal.h"
 
 enum { PANEL_WIDTH = 440, PANEL_HEIGHT = 372, LEFT = 90, RIGHT = 415, TOP = 36, BOTTOM = 306, LEGEND_ROW = 20 };
-enum { LEGEND_SIGN_WIDTH = 52, CHARACTER_WIDTH = 9 };
+enum { LEGEND_SIGN_WIDTH = 52, CHARACTER_WIDTH = 9, WIDE_PLOT = 1000 /* has a larger title */ };
 
 /* The first six are Okabe and Ito's, which the colour-blind tell apart. */
 static const char *const COLOURS[PLOT_NAMES_MAX] = {"#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00",
@@ -49,6 +51,31 @@ static uint32_t entry_width_of(const struct legend *legend)
     return LEGEND_SIGN_WIDTH + CHARACTER_WIDTH * (uint32_t)longest;
 }
 
+/* These two stand in for pow and log10, whose last bit may differ from one C library to the next. */
+static double power_of_ten(double exponent)
+{
+    double power = 1;
+    for (int i = 0; i < abs((int)exponent); i++)
+        power *= 10;
+    return exponent < 0 ? 1 / power : power;
+}
+
+/* Exact at the powers of ten. Between them, ln x = 2 artanh((x - 1) / (x + 1)), by its series. */
+static double decades(double value)
+{
+    int whole = 0;
+    while (power_of_ten(whole) > value)
+        whole--;
+    while (power_of_ten(whole + 1) <= value)
+        whole++;
+    double rest = value / power_of_ten(whole), ratio = (rest - 1) / (rest + 1), term = ratio, sum = 0;
+    for (int n = 1; n < 100; n += 2) {
+        sum += term / n;
+        term *= ratio * ratio;
+    }
+    return whole + 2 * sum / M_LN10;
+}
+
 static struct scale scale_of(const struct plot *plot, bool of_y)
 {
     double least = INFINITY, most = 0;
@@ -63,11 +90,11 @@ static struct scale scale_of(const struct plot *plot, bool of_y)
                           .to_px = of_y ? TOP : RIGHT};
     if (scale.log) {
         /* A point that is a little beyond a power of ten is not worth another decade. */
-        scale.first = floor(log10(least) + 0.05);
-        scale.last = fmax(ceil(log10(most) - 0.05), scale.first + 1);
+        scale.first = floor(decades(least) + 0.05);
+        scale.last = fmax(ceil(decades(most) - 0.05), scale.first + 1);
         return scale;
     }
-    double unit = pow(10, floor(log10(most)));
+    double unit = power_of_ten(floor(decades(most)));
     scale.step = unit * (most > 5 * unit ? 2 : most > 2 * unit ? 1 : 0.5);
     scale.last = ceil(most / scale.step) * scale.step;
     return scale;
@@ -75,14 +102,14 @@ static struct scale scale_of(const struct plot *plot, bool of_y)
 
 static double pixel_of(const struct scale *scale, double value)
 {
-    double along = ((scale->log ? log10(value) : value) - scale->first) / (scale->last - scale->first);
+    double along = ((scale->log ? decades(value) : value) - scale->first) / (scale->last - scale->first);
     return scale->from_px + along * (scale->to_px - scale->from_px);
 }
 
 static void write_grid(const struct scale *scale, bool of_y, FILE *out)
 {
     for (int i = 0; scale->first + i * scale->step < scale->last + scale->step / 2; i++) {
-        double tick = scale->first + i * scale->step, value = scale->log ? pow(10, tick) : tick;
+        double tick = scale->first + i * scale->step, value = scale->log ? power_of_ten(tick) : tick;
         double at = pixel_of(scale, value);
         if (of_y)
             fprintf(out, "<path d='M%d %.1fH%d' stroke='#ddd'/><text x='%d' y='%.1f' text-anchor='end'>", LEFT, at,
@@ -128,6 +155,33 @@ static void write_panel(const struct plot *plot, const struct legend *legend, FI
     }
 }
 
+#define BEGINNING "<svg xmlns='http://www.w3.org/2000/svg' width='"
+
+static void begin_svg(uint32_t width, uint32_t height, FILE *out)
+{
+    fprintf(out,
+            BEGINNING "%u' height='%u' viewBox='0 0 %u %u' "
+                      "font-family='sans-serif' font-size='15' text-anchor='middle'>\n"
+                      "<rect width='100%%' height='100%%' fill='#fff'/>\n",
+            width, height, width, height);
+}
+
+void plot_write_under(const char *title, const char *svg, FILE *out)
+{
+    struct span rest = span_string(svg), digits;
+    if (!diagram_take(&rest, BEGINNING) || !diagram_next_word(&rest, '\'', &digits) ||
+        !diagram_take(&rest, " height='")) {
+        fputs(svg, out);
+        return;
+    }
+    uint32_t own = (uint32_t)diagram_number(digits), size = own > WIDE_PLOT ? 28 : 18;
+    uint32_t words = (uint32_t)diagram_characters(span_string(title)) * size * 5 / 8, width = words > own ? words : own;
+    begin_svg(width, (uint32_t)diagram_number(rest) + 5 * size / 2, out);
+    fprintf(out, "<text x='%u' y='%u' font-size='%u' font-weight='bold'>", width / 2, 3 * size / 2, size);
+    diagram_text(out, span_string(title));
+    fprintf(out, "</text>\n<g transform='translate(%u %u)'>\n%s</g>\n</svg>\n", (width - own) / 2, 5 * size / 2, svg);
+}
+
 void plot_write(const struct plot *panels, uint32_t panel_count, FILE *out)
 {
     plot_write_rows(panels, panel_count, panel_count, out);
@@ -143,11 +197,15 @@ void plot_write_rows(const struct plot *panels, uint32_t panel_count, uint32_t c
     uint32_t in_row = width > entry_width ? width / entry_width : 1;
     uint32_t legend_top = (panel_count + columns - 1) / columns * PANEL_HEIGHT;
     uint32_t height = legend_top + (legend.count / in_row + 1) * LEGEND_ROW;
-    fprintf(out,
-            "<svg xmlns='http://www.w3.org/2000/svg' width='%u' height='%u' viewBox='0 0 %u %u' "
-            "font-family='sans-serif' font-size='15' text-anchor='middle'>\n"
-            "<rect width='100%%' height='100%%' fill='#fff'/>\n",
-            width, height, width, height);
+    uint32_t legend_left = 16;
+    if (panel_count == 1) {
+        in_row = 1;
+        legend_left += width;
+        legend_top = TOP + LEGEND_ROW;
+        width = legend_left + entry_width;
+        height = PANEL_HEIGHT - LEGEND_ROW;
+    }
+    begin_svg(width, height, out);
     for (uint32_t i = 0; i < panel_count; i++) {
         fprintf(out, "<g transform='translate(%u", i % columns * PANEL_WIDTH);
         if (i >= columns)
@@ -158,7 +216,7 @@ void plot_write_rows(const struct plot *panels, uint32_t panel_count, uint32_t c
     }
     for (uint32_t i = 0; i <= legend.count; i++) {
         bool named = i < legend.count;
-        uint32_t x = 16 + i % in_row * entry_width, y = legend_top + i / in_row * LEGEND_ROW;
+        uint32_t x = legend_left + i % in_row * entry_width, y = legend_top + i / in_row * LEGEND_ROW;
         fprintf(
             out,
             "<path d='M%u %uh30' stroke='%s' stroke-width='3'%s/><text x='%u' y='%u' text-anchor='start'>%s</text>\n",

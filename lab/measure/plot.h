@@ -1,5 +1,5 @@
-/* Line plots as SVG: panels side by side, over one legend. What was measured is a solid line with dots, what theory
- * says a dashed one; lines of one name have one colour.
+/* Line plots as SVG: panels side by side, over one legend, or one panel beside it. What was measured is a solid line
+ * with dots, what theory says a dashed one; lines of one name have one colour.
  *
  *     struct plot plot = {.title = "Feedback", .x = {"receivers", true}, .y = {"messages", true}};
  *     plot_point(&plot, "srm", PLOT_MEASURED, 100, 2.1);
@@ -41,5 +41,8 @@ void plot_point(struct plot *plot, const char *name, enum plot_kind kind, double
 void plot_write(const struct plot *panels, uint32_t panel_count, FILE *out);
 /* The same with no more than so many panels side by side. */
 void plot_write_rows(const struct plot *panels, uint32_t panel_count, uint32_t columns, FILE *out);
+/* Writes the text of an SVG again: a plot under this title, which may hold any characters, and anything else as it is.
+ */
+void plot_write_under(const char *title, const char *svg, FILE *out);
 
 #endif

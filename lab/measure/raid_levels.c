@@ -3,6 +3,7 @@
 
 #include "base/random.h"
 #include "lab/measure/measure.h"
+#include "lab/sketch/sketch.h"
 #include "admin/table.h"
 
 enum { BLOCKS_MAX = RAID_DISKS * RAID_STRIPES };
@@ -91,10 +92,88 @@ static const char *add_level(struct table *table, const struct level *level, str
     return NULL;
 }
 
+/* ---- the picture ---- */
+
+enum { DRAWN_STRIPES = 4 };
+
+/* Writes of the stripe's blocks tell what the disk holds of it: after the copies of a block come the parities. */
+static void draw_block(const struct raid *raid, unsigned stripe, unsigned disk, unsigned lost, struct sketch *sketch)
+{
+    unsigned width = raid_width(raid->level);
+    bool gone = (lost >> disk & 1) != 0;
+    for (unsigned block = stripe * width; block < (stripe + 1) * width; block++) {
+        const struct raid_write write = raid_prepare(raid, block, 0);
+        uint8_t value;
+        for (unsigned i = 0; i < write.count; i++) {
+            if (write.disks[i] != disk)
+                continue;
+            if (write.reads > 0 && i > 0)
+                sketch_cell(sketch, gone ? SKETCH_GREY : SKETCH_AMBER, "%c", i == 1 ? 'P' : 'Q');
+            else
+                sketch_cell(sketch,
+                            !gone                                  ? SKETCH_BLUE
+                            : raid_read(raid, block, lost, &value) ? SKETCH_GREEN
+                                                                   : SKETCH_RED,
+                            "%u", block + 1);
+            return;
+        }
+    }
+}
+
+static void draw_level(const struct measure_options *options, unsigned level, unsigned lost, struct sketch *sketch)
+{
+    const struct raid raid = {.level = level};
+    unsigned blocks = raid_width(level) * DRAWN_STRIPES, missing = 0;
+    uint8_t value;
+    for (unsigned block = 0; block < blocks; block++)
+        missing += !raid_read(&raid, block, lost, &value);
+    fprintf(options->tables, "  RAID %u loses %u of its first %u blocks\n", level, missing, blocks);
+    sketch_add(sketch, (struct sketch_item){.kind = SKETCH_TABLE}, "RAID %u loses %u of %u blocks", level, missing,
+               blocks);
+    sketch_row(sketch);
+    for (unsigned disk = 0; disk < RAID_DISKS; disk++)
+        sketch_cell(sketch, SKETCH_BOLD, "%s%u", (lost >> disk & 1) != 0 ? "✗" : "D", disk + 1);
+    for (unsigned stripe = 0; stripe < DRAWN_STRIPES; stripe++) {
+        sketch_row(sketch);
+        for (unsigned disk = 0; disk < RAID_DISKS; disk++)
+            draw_block(&raid, stripe, disk, lost, sketch);
+    }
+}
+
+static const char *draw(const struct measure_options *options, struct sketch *sketch)
+{
+    static const struct measure_list usual = {2, {2, 5}};
+    static const struct {
+        enum sketch_tone tone;
+        const char *sign, *meaning;
+    } legend[] = {{SKETCH_BLUE, "1", "a block of data"},
+                  {SKETCH_AMBER, "P", "a parity of its row"},
+                  {SKETCH_GREEN, "1", "lost, and recovered"},
+                  {SKETCH_RED, "1", "lost for good"},
+                  {SKETCH_GREY, "P", "a lost parity"}};
+    const struct measure_list *lose = options->lose.count > 0 ? &options->lose : &usual;
+    unsigned lost = 0;
+    if (!measure_list_within(lose, 1, RAID_DISKS))
+        return "--lose takes disks from 1 to 6";
+    fputs("\nWithout disk", options->tables);
+    for (uint32_t i = 0; i < lose->count; i++) {
+        lost |= 1u << (lose->values[i] - 1);
+        fprintf(options->tables, "%s%u", i > 0 ? " and " : " ", lose->values[i]);
+    }
+    fputs(":\n", options->tables);
+    for (size_t i = 0; i < sizeof levels / sizeof levels[0]; i++)
+        draw_level(options, levels[i].number, lost, sketch);
+    sketch_add(sketch, (struct sketch_item){.kind = SKETCH_TABLE}, "D: a disk; ✗: it has failed");
+    for (size_t i = 0; i < sizeof legend / sizeof legend[0]; i++) {
+        sketch_row(sketch);
+        sketch_cell(sketch, legend[i].tone, "%s", legend[i].sign);
+        sketch_cell(sketch, SKETCH_PLAIN, "%s", legend[i].meaning);
+    }
+    return NULL;
+}
+
 static const char *run(const struct measure_options *options)
 {
-    if (options->plot != NULL)
-        return "raid has nothing to draw; leave out --plot";
     struct table table = {0};
     struct random random;
     const char *wrong = NULL;
@@ -106,7 +185,8 @@ static const char *run(const struct measure_options *options)
         wrong = add_level(&table, &levels[i], &random);
     table_write(&table, options->markdown, options->tables);
     table_clear(&table);
-    return wrong;
+    return wrong != NULL ? wrong
+                         : measure_sketch(options, "RAID: where the blocks are, and what a loss of disks costs", draw);
 }
 
 const struct measurement raid_measurement = {"raid", "RAID levels, the write hole and its journal", run};

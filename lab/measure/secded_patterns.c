@@ -14,6 +14,7 @@
 #include "admin/table.h"
 #include "lab/redundancy/secded.h"
 #include "lab/redundancy/subsets.h"
+#include "lab/sketch/sketch.h"
 
 enum { FLIPS_MAX = 4 };
 
@@ -92,11 +93,109 @@ static bool show_triple_error(FILE *out)
     return content && secded_data(length, &word) != data;
 }
 
+/* ---- the picture ---- */
+
+enum { DRAWN_BITS_MAX = 26, DRAWN_FLIPS_MAX = 4 };
+
+struct example {
+    struct sketch *sketch;
+    uint32_t length, data_bits;
+    struct secded_word sound;
+};
+
+static bool bit_of(const struct secded_word *word, uint32_t bit)
+{
+    return (word->bits[bit / 64] >> bit % 64 & 1) != 0;
+}
+
+static bool is_check(uint32_t bit)
+{
+    return (bit & (bit - 1)) == 0;
+}
+
+static void draw_word(const struct example *example, const char *name, const struct secded_word *word)
+{
+    sketch_row(example->sketch);
+    sketch_cell(example->sketch, SKETCH_BOLD, "%s", name);
+    for (uint32_t bit = 0; bit < example->length; bit++)
+        sketch_cell(example->sketch,
+                    bit_of(word, bit) != bit_of(&example->sound, bit) ? SKETCH_RED
+                    : is_check(bit)                                   ? SKETCH_AMBER
+                                                                      : SKETCH_BLUE,
+                    "%d", bit_of(word, bit));
+}
+
+static void draw_checks(const struct example *example)
+{
+    sketch_row(example->sketch);
+    sketch_cell(example->sketch, SKETCH_BOLD, "bit");
+    for (uint32_t bit = 0; bit < example->length; bit++)
+        sketch_cell(example->sketch, SKETCH_BOLD, "%u", bit);
+    for (uint32_t check = 0; check < example->length; check = check == 0 ? 1 : 2 * check) {
+        sketch_row(example->sketch);
+        sketch_cell(example->sketch, SKETCH_PLAIN, "bit %u checks", check);
+        for (uint32_t bit = 0; bit < example->length; bit++)
+            sketch_cell(example->sketch, SKETCH_PLAIN, "%s", (bit & check) == check ? "•" : "");
+    }
+}
+
+static void draw_decoding(const struct example *example, const char *name, struct secded_word word, FILE *tables)
+{
+    char data[DRAWN_BITS_MAX + 1] = "", outcome[2 * DRAWN_BITS_MAX];
+    uint32_t syndrome = secded_syndrome(&word);
+    bool odd = __builtin_parityll(word.bits[0] ^ word.bits[1]) != 0;
+    draw_word(example, name, &word);
+    sketch_cell(example->sketch, SKETCH_PLAIN, "syndrome %u, parity %s", syndrome, odd ? "odd" : "even");
+    bool reported = secded_correct(example->length, &word) == SECDED_REPORTED;
+    uint64_t found = secded_data(example->length, &word);
+    bool right = found == secded_data(example->length, &example->sound);
+    for (uint32_t i = 0; i < example->data_bits; i++)
+        data[i] = (char)('0' + (found >> i & 1));
+    snprintf(outcome, sizeof outcome, "%s%s",
+             reported ? "reported"
+             : right  ? "right: "
+                      : "wrong: ",
+             reported ? "" : data);
+    sketch_cell(example->sketch, reported ? SKETCH_AMBER : right ? SKETCH_GREEN : SKETCH_RED, "%s", outcome);
+    fprintf(tables, "  %s: syndrome %u, %s\n", name, syndrome, outcome);
+}
+
+static const char *draw(const struct measure_options *options, struct sketch *sketch)
+{
+    static const struct measure_list usual = {3, {3, 2, 1}};
+    const struct measure_list *flips = options->flip.count > 0 ? &options->flip : &usual;
+    const char *bits = options->word != NULL ? options->word : "1011";
+    struct example example = {.sketch = sketch, .data_bits = (uint32_t)strspn(bits, "01")};
+    uint64_t data = 0;
+    if (bits[example.data_bits] != '\0' || example.data_bits == 0 || example.data_bits > DRAWN_BITS_MAX)
+        return "--word takes 1 to 26 bits, such as 1011";
+    example.length = secded_length(example.data_bits);
+    if (flips->count > DRAWN_FLIPS_MAX || !measure_list_within(flips, 0, example.length - 1))
+        return "--flip takes up to 4 bits of the encoded word, counted from 0";
+    for (uint32_t i = 0; i < example.data_bits; i++)
+        data |= (uint64_t)(bits[i] == '1') << i;
+    struct secded_word word = example.sound = secded_encode(example.length, data);
+    fprintf(options->tables, "\nThe data %s in a (%u,%u) word:\n", bits, example.length, example.data_bits);
+    sketch_add(sketch, (struct sketch_item){.kind = SKETCH_TABLE}, "the data %s in a (%u,%u) word", bits,
+               example.length, example.data_bits);
+    draw_checks(&example);
+    draw_decoding(&example, "as written", word, options->tables);
+    for (uint32_t i = 0; i < flips->count; i++) {
+        char name[32];
+        snprintf(name, sizeof name, "%sbit %u flips", i > 0 ? "and " : "", flips->values[i]);
+        secded_flip(&word, flips->values[i]);
+        draw_decoding(&example, name, word, options->tables);
+    }
+    sketch_remark(sketch, "blue: data; amber: a check bit, which makes the ones among its dots even; red: flipped");
+    sketch_remark(sketch,
+                  "The syndrome is the sum of the check bits whose checks fail. If the parity of all bits is odd, "
+                  "the decoder flips the bit with that number.");
+    return NULL;
+}
+
 static const char *run(const struct measure_options *options)
 {
     static const uint32_t DATA_BITS[] = {4, 32, 64};
-    if (options->plot != NULL)
-        return "secded has nothing to draw; leave out --plot";
     struct table table = {0};
     struct random random;
     bool agrees = true;
@@ -108,7 +207,8 @@ static const char *run(const struct measure_options *options)
     table_write(&table, options->markdown, options->tables);
     table_clear(&table);
     agrees &= show_triple_error(options->tables);
-    return agrees ? NULL : "the decoder does not do what theory says (HAM-1, HAM-2)";
+    return agrees ? measure_sketch(options, "a Hamming word, as one bit after another flips", draw)
+                  : "the decoder does not do what theory says (HAM-1, HAM-2)";
 }
 
 const struct measurement secded_measurement = {"secded",

@@ -53,6 +53,7 @@ static int define(lua_State *state)
     stage_define_deeds(stage);
     stage_define_asks(stage);
     stage_define_picture(stage);
+    stage_define_drawing(stage);
     stage_define_tools(stage);
     return 0;
 }
@@ -90,8 +91,10 @@ static void run_all(struct stage *stage)
 {
     struct stage_story *main = &stage->stories[0];
     stage_resume(stage, main, 0);
-    if (main->wait == STORY_ENDED && !stage->failed && stage->report->commands == 0)
+    if (main->wait == STORY_ENDED && !stage->failed && stage->report->commands + stage->report->drawings == 0)
         no_group(stage);
+    if (main->wait == STORY_GROUP && stage->report->drawings > 0)
+        stage_error(stage, "in a script with groups a drawing belongs to a run, so draw must come after group");
     while (main->wait == STORY_GROUP && !stage->failed) {
         stage_clear(stage);
         stage_print_title(stage);

@@ -30,13 +30,16 @@ enum scenario_verdict {
     SCENARIO_ERROR = 2,     /* the script makes no sense, or asked for too much: nothing is known */
 };
 
+struct sketch;
+
 /* Runs the commands of the word `lockstep`, for lessons that have a table or a model and no group. */
 struct scenario_tools {
     /* The exit status, and all that was printed in `*output`, which lives as long as the context. Negative: the command
      * was not run, and `*output` says why. */
     int (*run)(void *context, const char *command, const char *input, const char **output);
     void *context;
-    FILE *lines; /* gets the commands, their output, and what the script prints; may be NULL */
+    FILE *lines;           /* gets the commands, their output, and what the script prints; may be NULL */
+    struct sketch *sketch; /* gets what a script without a group draws; may be NULL */
 };
 
 struct scenario_options {
@@ -58,6 +61,7 @@ struct scenario_report {
     bool ran;
     uint32_t runs;          /* how many groups the script set up */
     uint32_t commands;      /* how many it gave to the tools */
+    uint32_t drawings;      /* how many it made outside a run */
     char heading[256];      /* of the traced run, as its picture has it; may be empty */
     uint32_t telling_run;   /* from 0: the one that disagreed, else the first that broke a property, else 0 */
     uint32_t shown_runs[SCENARIO_SHOWN_MAX], shown_count; /* from 0: those that picture{} names */

@@ -13,7 +13,8 @@
 enum { LIST_HIDE, LIST_SHOW, LIST_NAMES, LIST_CLOCKS, LIST_TICKS, LIST_FIGURE };
 enum { TICK_MAX = 1000 };
 
-static const char *const list_names[STAGE_LISTS] = {"hide", "show", "names", "clocks", "ticks", "figure", "layers"};
+static const char *const list_names[STAGE_LISTS] = {"hide",  "show",   "names",  "clocks",
+                                                    "ticks", "figure", "layers", "rename"};
 
 static void tell(const struct stage *stage, const char *word, const char *text)
 {
@@ -49,6 +50,7 @@ void stage_tell_picture(struct stage *stage)
 {
     char heading[STAGE_SENTENCE_SIZE];
     struct text text = text_begin(heading, sizeof heading);
+    stage->drawn = 0;
     if (!stage->world_options.calm) /* a shrunk run is drawn for debugging, with all its fields */
         return;
     if (stage->next_title[0] != '\0')
@@ -144,9 +146,10 @@ static void take_entry(lua_State *state, struct stage *stage, const char *name)
             luaL_error(state, "%s of picture can only be \"here\"", name);
         tell(stage, name, "");
     } else {
-        luaL_error(state,
-                   "picture has no '%s'; it has from, to, hide, show, names, runs, clocks, ticks, figure, layers",
-                   name);
+        luaL_error(
+            state,
+            "picture has no '%s'; it has from, to, hide, show, names, runs, clocks, ticks, figure, layers, rename",
+            name);
     }
 }
 

@@ -12,6 +12,7 @@
  *   scenario_report.c   lines for people
  *   scenario_tools.c    lockstep: a command of the laboratory, and what it must print
  *   scenario_picture.c  picture: what the diagram of a run shows
+ *   scenario_drawing.c  draw: tables, graphs and other drawings for the diagram
  *
  * Stories. The script is the first story, each call of a `when` another one: coroutines. A story reads the list of
  * sights from its cursor on; when it has read all and its wait is not over, it sleeps until there are more. So nothing
@@ -31,8 +32,9 @@ enum {
     STAGE_ASKS_MAX = 4096,
     STAGE_PATTERNS_MAX = 16, /* of one wait */
     STAGE_SENTENCE_SIZE = 256,
-    STAGE_LISTS = 7,    /* hide, show, names, clocks, ticks, figure, layers */
-    STAGE_CLIENTS = 16, /* when the script names no number */
+    STAGE_BULK_KEPT = 32, /* the first bytes of a bulk, which a sight keeps behind its body */
+    STAGE_LISTS = 8,      /* hide, show, names, clocks, ticks, figure, layers, rename */
+    STAGE_CLIENTS = 16,   /* when the script names no number */
 };
 
 /* A sentence with what it says. */
@@ -96,6 +98,7 @@ struct stage {
     int64_t elections_ns[WORLD_MEMBERS_MAX], next_elections_ns[WORLD_MEMBERS_MAX];
     char next_title[STAGE_SENTENCE_SIZE];
     char lists[STAGE_LISTS][STAGE_SENTENCE_SIZE]; /* what picture{} has said before the first run, for all of them */
+    uint32_t drawn;                               /* items of the run's drawings */
     struct plan plan;
     bool planned;         /* plan{} was called: the run goes to its end */
     struct world *world;  /* NULL: none */
@@ -191,6 +194,9 @@ void stage_print_answer(struct span bytes, char *out, size_t size);
  * the rest as text. */
 void stage_push_answer(lua_State *state, struct span bytes, size_t *at);
 
+/* scenario_marshaled.c: pushes the list of the fields of a sight's body. */
+void stage_push_marshaled(lua_State *state, const struct message_type *type, const void *body);
+
 /* ---- scenario_item.c ---- */
 
 /* Fills in an item from the table at the top of the stack: { "crash", at = "1s", node = 1, … }. Raises errors. */
@@ -201,8 +207,9 @@ void stage_take_arguments(lua_State *state, enum plan_kind kind, int first, uint
                           struct plan_item *out);
 bool stage_kind_has(enum plan_kind kind, const char *field);
 
-/* ---- scenario_picture.c ---- */
+/* ---- scenario_picture.c and scenario_drawing.c ---- */
 
+void stage_define_drawing(struct stage *stage);
 void stage_define_picture(struct stage *stage);
 /* For the trace of a run that begins: its heading, and what holds for the pictures of all runs. */
 void stage_tell_picture(struct stage *stage);

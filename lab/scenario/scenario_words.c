@@ -176,6 +176,21 @@ static void refuse_state(lua_State *state, const struct stage_sentence *sentence
         luaL_error(state, "\"%s\" is a state, not something that happens", sentence->text);
 }
 
+static int word_marshaled(lua_State *state)
+{
+    struct stage *stage = stage_of(state);
+    struct stage_sentence sentence;
+    uint32_t last;
+    stage_take_sentence(state, 1, &sentence);
+    if (sentence.pattern.kind != SIGHT_SENDS && sentence.pattern.kind != SIGHT_RECEIVES)
+        return luaL_error(state, "marshaled takes a sentence about a message, such as \"1 sends VOTE\"");
+    if (count_seen(stage, &sentence.pattern, &last) == 0 || stage->sights[last].body == NULL)
+        return 0;
+    const struct sight *sight = &stage->sights[last];
+    stage_push_marshaled(state, protocol_message(stage->world_options.protocol, sight->slot, sight->type), sight->body);
+    return 1;
+}
+
 static int word_count(lua_State *state)
 {
     struct stage_sentence sentence;
@@ -378,7 +393,7 @@ void stage_define_words(struct stage *stage)
 {
     static const struct luaL_Reg words[] = {
         {"scenario", word_scenario}, {"plan", word_plan},   {"violates", word_violates}, {"wait", word_wait},
-        {"count", word_count},       {"never", word_never}, {"expect", word_expect},     {"when", word_when},
+        {"count", word_count}, {"marshaled", word_marshaled},       {"never", word_never}, {"expect", word_expect},     {"when", word_when},
         {"state", word_state},       {"chapter", word_for_index}, {"covers", word_for_index}, {NULL, NULL},
     };
     lua_State *state = stage->lua.state;

@@ -22,28 +22,35 @@ static const void *decode(const struct message_type *type, struct span bytes, un
     return message_decode(type, bytes, out->bytes) ? out->bytes : NULL;
 }
 
-/* A bulk is on its way somewhere else soon: only its size is kept. */
-static void forget_bulk(const struct message_type *type, union body *body)
+/* A bulk is on its way somewhere else soon: only its size is kept, and its first bytes behind the body. Returns how
+ * many those are. */
+static size_t forget_bulk(const struct message_type *type, uint8_t *body)
 {
+    size_t kept = 0;
     for (uint32_t i = 0; i < type->field_count; i++) {
         struct span bulk;
         if (type->fields[i].kind != FIELD_BYTES && type->fields[i].kind != FIELD_RECORDS)
             continue;
-        memcpy(&bulk, body->bytes + type->fields[i].offset, sizeof bulk);
+        memcpy(&bulk, body + type->fields[i].offset, sizeof bulk);
+        kept = type->fields[i].kind == FIELD_RECORDS ? 0 : bulk.size < STAGE_BULK_KEPT ? bulk.size : STAGE_BULK_KEPT;
+        if (kept > 0)
+            memcpy(body + type->struct_size, bulk.data, kept);
         bulk.data = NULL;
-        memcpy(body->bytes + type->fields[i].offset, &bulk, sizeof bulk);
+        memcpy(body + type->fields[i].offset, &bulk, sizeof bulk);
     }
+    return kept;
 }
 
 static void see_body(struct stage *stage, struct sight *sight, const struct message_type *type, const void *body)
 {
-    union body kept;
+    uint8_t kept[MESSAGE_STRUCT_SIZE_MAX + STAGE_BULK_KEPT];
+    size_t size = type->struct_size;
     if (body != NULL) {
-        memcpy(kept.bytes, body, type->struct_size);
-        forget_bulk(type, &kept);
-        sight->body = kept.bytes;
+        memcpy(kept, body, size);
+        size += forget_bulk(type, kept);
+        sight->body = kept;
     }
-    stage_see(stage, sight, type->struct_size);
+    stage_see(stage, sight, size);
 }
 
 static void see_received(struct stage *stage, int64_t at_ns, uint32_t node, const struct event_message *message)

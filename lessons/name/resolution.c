@@ -95,7 +95,41 @@ void resolution_print_path(const char *path, uint32_t without, struct text *out)
     text_add(out, ">");
 }
 
-/* "cache=<cs><cs,ftp> names=3" */
+/* Characters that would end the word or a part of it become question marks. */
+static void print_part(const char *text, struct text *out)
+{
+    text_add(out, ":");
+    for (; *text != '\0'; text++)
+        text_add_bytes(out, *text <= ' ' || *text > '~' || *text == ':' || *text == ',' ? "?" : text, 1);
+}
+
+/* For each edge its directory, label and node, and what that is: "graph=0:home:1:directory,1:mbox:2:leaf:mail". A
+ * mount point has its member and then its path. */
+static void print_graph(const struct name_graph *graph, struct text *out)
+{
+    static const char *const kinds[] = {"directory", "leaf", "symlink", "mount"};
+    const char *before = " graph=";
+    for (const struct name_edge *edge = graph->edges; edge < graph->edges + NAME_EDGES_MAX; edge++) {
+        if (edge->node == 0)
+            continue;
+        const struct name_node *node = &graph->nodes[edge->node];
+        text_add(out, before);
+        text_add_u64(out, edge->directory);
+        print_part(edge->label, out);
+        text_add(out, ":");
+        text_add_u64(out, edge->node);
+        print_part(kinds[node->kind], out);
+        if (node->kind == NAME_MOUNT) {
+            text_add(out, ":");
+            text_add_u64(out, node->server + 1u);
+        }
+        if (node->kind != NAME_DIRECTORY && node->text[0] != '\0')
+            print_part(node->text, out);
+        before = ",";
+    }
+}
+
+/* "names=3 cache=<cs><cs,ftp> graph=…" */
 static void print(const void *state, struct text *out)
 {
     const struct resolution *self = state;
@@ -112,6 +146,7 @@ static void print(const void *state, struct text *out)
         }
     }
     text_add(out, cached == 0 ? "empty" : "");
+    print_graph(&self->kept.graph, out);
 }
 
 static void canonical(const struct clerk *clerk, struct canon *out)

@@ -20,10 +20,10 @@ static void the_caches_are_those_of_the_lectures_table(void **state)
     (void)state;
     begin_with_zones(&recursive_resolution_protocol);
     answers(5, RESOLVE, "ftp.cs.vu.nl", "f");
-    assert_string_equal(printed(4), "names=2 cache=empty");
-    assert_string_equal(printed(3), "names=1 cache=<ftp>");
-    assert_string_equal(printed(2), "names=1 cache=<cs><cs,ftp>");
-    assert_string_equal(printed(1), "names=1 cache=<vu><vu,cs><vu,cs,ftp>");
+    expect_in(printed(4), "names=2 cache=empty graph=0:ftp:1:leaf:");
+    expect_in(printed(3), "names=1 cache=<ftp> graph=");
+    expect_in(printed(2), "names=1 cache=<cs><cs,ftp> graph=");
+    expect_in(printed(1), "names=1 cache=<vu><vu,cs><vu,cs,ftp> graph=");
     driver_crash(&group.driver, 2);
     driver_crash(&group.driver, 3);
     answers(6, RESOLVE, "www.cs.vu.nl.", "w"); /* the root asks cs directly */

@@ -37,7 +37,7 @@ static void rounds_bulk(const struct message_type *type, struct span bulk, struc
 }
 
 const struct exhibit_picture rounds_picture = {
-    .labels = LABELS({"VALUE", "VALUE {value}"}, {"VECTOR", "VECTOR ({cells})"},
+    .labels = LABELS({"VALUE known=0", "VALUE ?"}, {"VALUE", "VALUE {value}"}, {"VECTOR", "VECTOR ({cells})"},
                      {"PROPOSAL", "ROUND {round}: ({cells})"}, {"RELAY", "ROUND {round}: ({cells})"},
                      {"SIGNED", "SIGNED {cells}"}, {"DECIDED", "DECIDED {value}"}, {"decided", "-> DECIDED"}),
     .periodic = true,

@@ -28,8 +28,8 @@ const struct exhibit_picture raft_picture = {
                      {"ROUND_ACK", "HEARTBEAT answer"}, {"-> PRE-CANDIDATE", ""}, {"PRE-CANDIDATE -> FOLLOWER", ""},
                      {"-> CANDIDATE", "-> CANDIDATE, term #"}, {"-> LEADER", "-> LEADER, term #"},
                      {"RECOVERING -> VOTER", "may vote again"}, {"enough terms are known", ""}, LEASE_LABELS,
-                     {"CLIENT_REQUEST", "REQUEST"}, {"CLIENT_ANSWERS", "REPLY"},
-                     {"a member answers otherwise than the others", "@ differs"}),
+                     {"CLIENT_REQUEST", "REQUEST"}, {"CLIENT_ANSWERS plain", "REPLY {says}"},
+                     {"CLIENT_ANSWERS", "REPLY"}, {"a member answers otherwise than the others", "@ differs"}),
     .background = "HEARTBEAT,PRE-VOTE,READ,READ_ACK,MISMATCH,LEASE",
     .answers = "ACK",
 };

@@ -46,6 +46,7 @@ struct protocol_picture {
 
 /* Declares nothing. */
 extern const struct exhibit_picture plain_picture;
+extern const struct exhibit_picture raft_picture;
 
 /* That of the protocol with this name in the table, or NULL. */
 const struct exhibit_picture *picture_find(const struct protocol_picture *table, struct span protocol);

@@ -145,6 +145,25 @@ static uint64_t client_key(const struct event_request *request)
     return message_key(0, (uint16_t)type, span_of(head, size), tail, 0);
 }
 
+/* The first answer, if it is a short number or word. That tells a liar's reply from the others. */
+static void put_first_answer(struct trace_words *out, struct span answers)
+{
+    enum { SHORT = 12 };
+    struct client_answer answer;
+    if (!client_answer_next(&answers, &answer) || answer.lost || answer.bytes.size < 4)
+        return;
+    struct span value = span_of(answer.bytes.data + 1, answer.bytes.size - 3); /* between its type and CR LF */
+    const uint8_t type = answer.bytes.data[0], *line_end = memchr(value.data, '\n', value.size);
+    if (type == '$' && line_end != NULL) /* behind its length */
+        span_take(&value, (size_t)(line_end + 1 - value.data));
+    bool plain = (type == ':' || type == '+' || (type == '$' && line_end != NULL)) && value.size >= 1 &&
+                 value.size <= SHORT;
+    for (size_t i = 0; plain && i < value.size; i++)
+        plain = value.data[i] > ' ' && value.data[i] < 0x7f;
+    if (plain)
+        put(out, " plain=1 says=%.*s", (int)value.size, (const char *)value.data);
+}
+
 bool trace_words_client(struct span message, struct trace_words *out)
 {
     struct header header;
@@ -163,6 +182,7 @@ bool trace_words_client(struct span message, struct trace_words *out)
         return false;
     *out = (struct trace_words){.name = client_message_types[CLIENT_ANSWERS].name};
     put_fields(out, &client_message_types[CLIENT_ANSWERS], body.bytes);
+    put_first_answer(out, body.answers.answers);
     out->key = message_key(0, CLIENT_ANSWERS, span_of(encoded.data, FIELDS_SIZE), body.answers.answers, 0);
     return true;
 }

@@ -301,7 +301,7 @@ function wordsOf(i) {
   let words = itemWords.get(i);
   if (words !== undefined) return words;
   const parts = [];
-  if (isMark(i)) parts.push(string(trace.text[i]));
+  if (isMark(i)) parts.push(markWords(i));
   else {
     if (trace.kind[i] === TIMEOUT) parts.push("timeout");
     if (trace.kind[i] === START) parts.push("start " + string(trace.name[i]));
@@ -315,7 +315,9 @@ function wordsOf(i) {
         parts.push(name.replace("->", "→") + (text !== "0" && text.length < 10 ? " " + text : ""));
       else if (trace.deedKind[d] === REPLY) parts.push(name === "answer" ? "answers" : name);
       else if (trace.deedKind[d] === SUSPECT)
-        parts.push(text.replace(/node=(\d+) level=(\d+)/, (_, n, level) => (level > 0 ? "suspects n" : "trusts n") + n));
+        parts.push(
+          text.replace(/node=(\d+) level=(\d+)/, (_, n, level) => (level > 0 ? "suspects " : "trusts ") + nodeName(n)),
+        );
     }
   }
   words = parts.join(" · ");

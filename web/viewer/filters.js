@@ -75,8 +75,8 @@ function makeMarks() {
   document.getElementById("mark-count").textContent = found.length.toLocaleString("en");
   for (const i of found.slice(0, MARKS_LISTED)) {
     const row = element("li", markOf(i)),
-      node = trace.node[i] > 0 ? `n${trace.node[i]} ` : "";
-    row.append(element("time", "", (trace.at[i] / 1e9).toFixed(3)), node + string(trace.text[i]));
+      node = trace.node[i] > 0 ? nodeName(trace.node[i]) + " " : "";
+    row.append(element("time", "", (trace.at[i] / 1e9).toFixed(3)), node + markWords(i));
     row.addEventListener("click", () => select(i, true));
     list.append(row);
   }
@@ -120,8 +120,10 @@ function search(text) {
 
 function matches(i, word, holds) {
   if (kindName(i).toLowerCase() === word || (trace.node[i] > 0 && "n" + trace.node[i] === word)) return true;
+  if (nodeNames.get(trace.node[i])?.toLowerCase() === word) return true;
   if ((trace.name[i] >= 0 && holds[trace.name[i]]) || (trace.text[i] >= 0 && holds[trace.text[i]])) return true;
   const [first, end] = deedsOf(i);
+  for (let d = first; d < end; d++) if (trace.labels[d]?.toLowerCase().includes(word)) return true;
   for (let d = first; d < end; d++)
     if ((trace.deedName[d] >= 0 && holds[trace.deedName[d]]) || (trace.deedText[d] >= 0 && holds[trace.deedText[d]]))
       return true;

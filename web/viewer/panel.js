@@ -114,7 +114,8 @@ function showDetails(item) {
   }
   const mark = isMark(item);
   const title = mark ? markOf(item) : (kindName(item) + " " + string(trace.name[item])).trim();
-  const where = trace.line[item] >= 0 ? lineName(trace.line[item]) : trace.node[item] > 0 ? "n" + trace.node[item] : "";
+  const where =
+    trace.line[item] >= 0 ? lineName(trace.line[item]) : trace.node[item] > 0 ? nodeName(trace.node[item]) : "";
   details.append(element("h3", mark && markOf(item) === "violation" ? "bad" : "", title));
   details.append(element("p", "when", `${where ? where + ", " : ""}${seconds(trace.at[item])}, event ${item + 1}`));
   if (mark) {

@@ -45,6 +45,8 @@ function readTrace() {
     cut: data.cut,
     strings: data.strings,
     lines: data.lines,
+    names: data.names,
+    labels: data.labels,
     spans: data.spans,
     colours: data.colours,
     routine: column(data.routine, Uint8Array),
@@ -79,7 +81,16 @@ const isMark = (item) => trace.kind[item] >= MARK;
 const markOf = (item) => MARKS[trace.kind[item] - MARK];
 const kindName = (item) => (isMark(item) ? markOf(item) : EVENTS[trace.kind[item]]);
 const deedsOf = (item) => [trace.deed[item], trace.deed[item + 1]];
-const lineName = (line) => (trace.lines[line][2] ? "gateway " : "n") + trace.lines[line][0] + (severalGroups ? " g" + trace.lines[line][1] : "");
+/* A lesson's members have the names of its picture. */
+const plainName = (line) => trace.names[line] ?? (trace.lines[line][2] ? "gateway " : "n") + trace.lines[line][0];
+const lineName = (line) => plainName(line) + (severalGroups ? " g" + trace.lines[line][1] : "");
+const nodeNames = new Map(trace.names.map((name, line) => [trace.lines[line][0], name]));
+const nodeName = (node) => nodeNames.get(Number(node)) ?? "n" + node;
+/* The simulator names the members in a cut or a fault as "n2". */
+const markWords = (item) =>
+  string(trace.text[item]).replace(/\bn(\d+)\b/g, (word, node) =>
+    ["client", "note"].includes(markOf(item)) ? word : nodeName(node),
+  );
 const seconds = (ns) => (ns / 1e9).toFixed(6) + " s";
 const severalGroups = new Set(trace.lines.map((line) => line[1])).size > 1;
 

@@ -71,15 +71,17 @@ function placeAlong(arrows, characters) {
   return null;
 }
 
-/* One label a sending, never on other words: without its fields where there is no room for them. */
+/* One label a sending, never on other words: without its fields where there is no room for them. A lesson has the
+ * labels of its picture. */
 function drawLabels(all) {
   const sendings = new Map();
   for (const a of all.slice(0, LABELS_MAX))
     sendings.set(trace.arrowDeed[a], [...(sendings.get(trace.arrowDeed[a]) ?? []), a]);
   for (const [deed, arrows] of sendings) {
-    const name = string(trace.deedName[deed]);
+    const label = trace.labels[deed],
+      name = label ?? string(trace.deedName[deed]);
     const room = Math.min(50, (columns.spacing / CHARACTER) * 0.95) - name.length;
-    for (const fields of [shorten(string(trace.deedText[deed]), room), ""]) {
+    for (const fields of label ? [""] : [shorten(string(trace.deedText[deed]), room), ""]) {
       const box = placeAlong(arrows, name.length + fields.length);
       if (box === null) continue;
       boxes.push(box);

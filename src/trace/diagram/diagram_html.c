@@ -189,14 +189,41 @@ static void write_common(const struct trace *trace, const bool *routine, FILE *o
     putc('"', out);
 }
 
-static void write_data(const struct trace *trace, const bool *routine, FILE *out)
+/* What a lesson's picture calls the lines, and the messages by their deeds. Any other run has no names. */
+static void write_names(struct diagram *diagram, FILE *out)
 {
+    const struct trace *trace = diagram->trace;
+    fputs(",\n\"names\":[", out);
+    for (uint32_t i = 0; diagram->story.told && i < trace->line_count; i++) {
+        struct words name = {.length = 0};
+        diagram_add_member(diagram, trace->lines[i].node, &name);
+        fputs(i > 0 ? "," : "", out);
+        trace_write_json(out, words_span(&name));
+    }
+    fputs("],\n\"labels\":{", out);
+    const char *before = "";
+    for (uint32_t d = 0; diagram->story.told && d < trace->deed_count; d++) {
+        if (trace->deeds[d].kind != EFFECT_SEND)
+            continue;
+        struct words label = {.length = 0};
+        diagram_label(diagram, trace->deeds[d].name, trace->deeds[d].text, true, &label);
+        fprintf(out, "%s\"%u\":", before, d);
+        trace_write_json(out, words_span(&label));
+        before = ",";
+    }
+    putc('}', out);
+}
+
+static void write_data(struct diagram *diagram, const bool *routine, FILE *out)
+{
+    const struct trace *trace = diagram->trace;
     fputs("<script id=\"data\" type=\"application/json\">\n{\"title\":", out);
     trace_write_json(out, trace_text(trace, trace->title));
     fputs(",\"protocol\":", out);
     trace_write_json(out, trace_text(trace, trace->protocol));
     fprintf(out, ",\"cut\":%s", trace->cut ? "true" : "false");
     write_lists(trace, out);
+    write_names(diagram, out);
     write_common(trace, routine, out);
     write_items(trace, out);
     write_deeds(trace, out);
@@ -212,6 +239,8 @@ void diagram_write_script(FILE *out)
 
 static enum diagram_result write_page(const struct trace *trace, bool alone, FILE *out)
 {
+    struct diagram diagram = {.trace = trace, .options = &(const struct diagram_options){0}};
+    diagram_find_names(&diagram);
     bool *routine = diagram_routine(trace);
     if (routine == NULL)
         return DIAGRAM_NO_MEMORY;
@@ -229,7 +258,8 @@ static enum diagram_result write_page(const struct trace *trace, bool alone, FIL
     fwrite(diagram_page_style, 1, diagram_page_style_size, out);
     fputs("</style>\n<body>\n", out);
     fwrite(diagram_page_body, 1, diagram_page_body_size, out);
-    write_data(trace, routine, out);
+    write_data(&diagram, routine, out);
+    diagram_free_story(&diagram);
     heap_free(trace->heap, routine);
     fputs(alone ? "<script>\n" : "<script src=\"" DIAGRAM_SCRIPT "\">", out);
     if (alone)

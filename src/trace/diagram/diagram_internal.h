@@ -77,7 +77,7 @@ enum diagram_arrow_flag {
 struct diagram_story {
     bool told; /* it is a scenario's, and is drawn as a lesson. Else every field of every message matters */
     const struct exhibit_picture *picture;
-    struct span heading, hide, show, names, clocks, ticks, layers;
+    struct span heading, hide, show, names, clocks, ticks, layers, rename;
     bool of_groups;       /* it has lines for whole groups, so what members say to each other is background */
     bool *inside;         /* by item: it belongs to the story */
     uint32_t *before;     /* by item: the step before it on its line, or TRACE_NONE */
@@ -202,7 +202,8 @@ void diagram_add_member(const struct diagram *diagram, uint32_t node, struct wor
 void diagram_add_carried(struct diagram *diagram, uint64_t identity, struct words *out);
 /* A sentence of the simulator, with members' names in place of "n2". */
 void diagram_add_sentence(const struct diagram *diagram, struct span text, struct words *out);
-/* Of a message with this name and these fields (strings). Without `numbered`, messages that it carries are just "m". */
+/* Of a message with this name and these fields (strings). Without `numbered`, messages that it carries are just "m",
+ * and it keeps a name that the script has changed. */
 void diagram_label(struct diagram *diagram, uint32_t name, uint32_t fields, bool numbered, struct words *out);
 /* A note as the protocol's picture has it, with its placeholders; empty: it is not drawn. */
 struct span diagram_note_form(const struct diagram *diagram, const struct trace_deed *note);
@@ -220,7 +221,9 @@ void diagram_add_shortened(struct diagram *diagram, struct span text, struct wor
 
 /* ---- diagram_story.c ---- */
 
-/* False: no memory. */
+/* As much of the story as names and labels need. */
+void diagram_find_names(struct diagram *diagram);
+/* All of it. False: no memory. */
 bool diagram_find_story(struct diagram *diagram);
 void diagram_free_story(struct diagram *diagram);
 /* Whether a deed other than a sending is drawn. */

@@ -308,7 +308,7 @@ static void add_fields(const struct diagram *diagram, struct span fields, uint32
     }
 }
 
-void diagram_label(struct diagram *diagram, uint32_t name, uint32_t fields, bool numbered, struct words *out)
+static void add_label(struct diagram *diagram, uint32_t name, uint32_t fields, bool numbered, struct words *out)
 {
     const struct picture_label *labels = diagram->story.picture->labels;
     struct span type = trace_text(diagram->trace, name), all = trace_text(diagram->trace, fields);
@@ -328,6 +328,21 @@ void diagram_label(struct diagram *diagram, uint32_t name, uint32_t fields, bool
     }
     if (!told || (labels == NULL && carried == 0))
         add_fields(diagram, all, told ? STORY_FIELDS_MAX : UINT32_MAX, out);
+}
+
+void diagram_label(struct diagram *diagram, uint32_t name, uint32_t fields, bool numbered, struct words *out)
+{
+    struct words label = {.length = 0};
+    add_label(diagram, name, fields, numbered, &label);
+    struct span rest = words_span(&label), first = rest, renames = diagram->story.rename;
+    diagram_next_word(&rest, ' ', &first);
+    for (struct span to, from; numbered && diagram->story.told && diagram_next_word(&renames, ',', &to);)
+        if (diagram_next_word(&to, '=', &from) && span_equal(from, first) && to.size > 0) {
+            words_add(out, to);
+            words_add(out, span_of(label.text + first.size, label.length - first.size));
+            return;
+        }
+    words_add(out, words_span(&label));
 }
 
 /* ---- notes ---- */

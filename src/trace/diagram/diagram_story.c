@@ -33,6 +33,7 @@ static void read_directions(struct diagram *diagram)
         diagram_is_direction(trace, &trace->items[i], "clocks", &story->clocks);
         diagram_is_direction(trace, &trace->items[i], "ticks", &story->ticks);
         diagram_is_direction(trace, &trace->items[i], "layers", &story->layers);
+        diagram_is_direction(trace, &trace->items[i], "rename", &story->rename);
     }
     story->told &= !diagram->options->window && diagram->options->rows == 0;
     struct span clocks = story->told ? story->clocks : (struct span){0};
@@ -108,6 +109,8 @@ static bool note_is_stale(const struct diagram *diagram, struct member *member, 
     struct span note = trace_text(diagram->trace, deed->name), rest = note;
     if (!diagram->story.told)
         return false;
+    if (diagram->trace->line_count == 1 && diagram->story.picture == &raft_picture) /* a lone server elects itself */
+        return true;
     struct span last = trace_text(diagram->trace, member->note - 1);
     bool has_aborted = names_role(last) && span_equal(diagram_state_of(last), span_string("ABORT"));
     bool again = (member->note == deed->name + 1 || has_aborted) && diagram_take(&rest, "blocked");
@@ -302,13 +305,20 @@ static bool find_news(struct diagram *diagram)
     return room;
 }
 
+void diagram_find_names(struct diagram *diagram)
+{
+    const struct trace *trace = diagram->trace;
+    map_init(&diagram->story.numbers, trace->heap);
+    diagram->story.picture = exhibit_picture_of(trace_text(trace, trace->protocol));
+    read_directions(diagram);
+}
+
 bool diagram_find_story(struct diagram *diagram)
 {
     const struct trace *trace = diagram->trace;
     struct diagram_story *story = &diagram->story;
     size_t items = (size_t)trace->item_count + 1, arrows = (size_t)trace->arrow_count + 1;
-    map_init(&story->numbers, trace->heap);
-    story->picture = exhibit_picture_of(trace_text(trace, trace->protocol));
+    diagram_find_names(diagram);
     story->inside = heap_alloc(trace->heap, items * sizeof *story->inside);
     story->before = heap_alloc(trace->heap, items * sizeof *story->before);
     story->held_until = heap_alloc_zero(trace->heap, items * sizeof *story->held_until);
@@ -318,7 +328,6 @@ bool diagram_find_story(struct diagram *diagram)
     if (story->inside == NULL || story->before == NULL || story->held_until == NULL || story->stale == NULL ||
         story->arrows == NULL || story->like == NULL)
         return false;
-    read_directions(diagram);
     find_inside(diagram);
     return find_news(diagram) && (!story->told || diagram_choose_arrows(diagram));
 }
