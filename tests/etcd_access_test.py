@@ -374,7 +374,10 @@ def check_limits(port, admin, redis_port):
     admin("ACL SETUSER few maxconnections=0 maxoutput=2kb")
     assert "maxoutput=2048" in run(etcdctl(port, "--user=few:f", "get", "big"), 1)
     admin("ACL DELUSER few", "ACL SETUSER few on >f ~* +@all maxconnections=1")
-    assert "header" in another.other()("kv/range", keys("a")), "a new user of that name begins without connections"
+    assert another("kv/range", keys("a")) == BAD_TOKEN, "a new user of that name inherits no token"
+    reborn = Gateway(port, log_in(port, "few", "f")["token"])
+    assert "header" in reborn("kv/range", keys("a")), "a new user of that name begins without connections"
+    reborn.connection.close()
 
     def connect(to):
         return socket.create_connection(("127.0.0.1", to), 60, ("127.0.0.2", 0))

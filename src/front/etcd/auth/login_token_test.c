@@ -15,11 +15,12 @@ static struct users users = {.list = known, .count = 1};
 static struct tokens maker, judger; /* two nodes */
 static char token[TOKEN_SIZE_MAX + 1];
 static bool is_sealed;
+static char record[] = "\0\0\0\0\0\0\0\0" USER_DEFAULT_TEXT; /* with its birth */
 
 /* The user "default" with requirepass, or with NULL without it. */
 static void require(const char *password)
 {
-    user = (struct known_user){.name = span_string(USER_DEFAULT), .text = span_string(USER_DEFAULT_TEXT)};
+    user = (struct known_user){.name = span_string(USER_DEFAULT), .text = span_string(record + USERS_VERSION_SIZE)};
     users.has_password = password != NULL;
     if (password != NULL)
         user_hash(span_string(password), users.password_hash);
@@ -76,6 +77,18 @@ static void a_token_ends_with_its_time_or_its_password(void **state)
     assert_int_equal(judge(NOW_NS), TOKEN_VALID);
     require("");
     assert_int_equal(judge(NOW_NS), TOKEN_FALSE);
+}
+
+static void a_new_user_of_the_same_name_and_password_inherits_no_token(void **state)
+{
+    (void)state;
+    require("secret");
+    assert_true(make("secret"));
+    assert_int_equal(judge(NOW_NS), TOKEN_VALID);
+    store_u64((uint8_t *)record, users_birth(user.text) + 2);
+    assert_int_equal(judge(NOW_NS), TOKEN_FALSE);
+    assert_true(make("secret"));
+    assert_int_equal(judge(NOW_NS), TOKEN_VALID);
 }
 
 static void a_token_that_is_changed_or_cut_is_false(void **state)
@@ -165,6 +178,7 @@ static void a_token_in_use_outlasts_a_crowd_of_others(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(a_new_user_of_the_same_name_and_password_inherits_no_token, with_signed),
         cmocka_unit_test_setup(a_token_in_use_outlasts_a_crowd_of_others, with_signed),
         cmocka_unit_test_setup(a_token_ends_with_its_time_or_its_password, with_signed),
         cmocka_unit_test_setup(a_token_ends_with_its_time_or_its_password, with_sealed),

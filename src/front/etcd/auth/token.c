@@ -1,6 +1,6 @@
 /* Tokens (token.h), by libsodium's Ed25519 and BLAKE2b.
  *
- *     token  =  base64 of: head, signature of the head and the password's hash
+ *     token  =  base64 of: head, signature of the head, the password's hash and the user's u64 birth
  *     head   =  u16 SIGNED, the signer's name, i64 wall time of its end, u64 serial number, the user's name
  *
  * A signer's name is the first eight bytes of its public key. No client learns the rest, without which a guess of the
@@ -22,6 +22,7 @@ enum {
     SERIAL_AT = END_AT + 8,
     NAME_AT = SERIAL_AT + 8,
     SIGNATURE_SIZE = crypto_sign_BYTES,
+    UNSHOWN_SIZE = USER_HASH_SIZE + USERS_VERSION_SIZE,
     SIGNED_SIZE_MAX = NAME_AT + USER_NAME_SIZE_MAX + SIGNATURE_SIZE,
 };
 _Static_assert(sizeof((struct tokens *)NULL)->secret_key == crypto_sign_SECRETKEYBYTES &&
@@ -81,11 +82,18 @@ bool token_signer_is_listed(struct tokens *tokens)
 
 /* ---- tokens ---- */
 
+/* What is signed with the head, but is not in the token. */
+static void store_unshown(uint8_t out[UNSHOWN_SIZE], const struct known_user *user, const uint8_t *hash)
+{
+    memcpy(out, hash, USER_HASH_SIZE);
+    store_u64(out + USER_HASH_SIZE, users_birth(user->text));
+}
+
 bool token_make(struct tokens *tokens, const struct users *users, struct span name, struct span password,
                 int64_t wall_ns, char out[TOKEN_SIZE_MAX + 1])
 {
     const struct known_user *user = users_find(users, name);
-    uint8_t hash[USER_HASH_SIZE], bytes[SIGNED_SIZE_MAX + USER_HASH_SIZE], signature[SIGNATURE_SIZE];
+    uint8_t hash[USER_HASH_SIZE], bytes[SIGNED_SIZE_MAX + UNSHOWN_SIZE], signature[SIGNATURE_SIZE];
     user_hash(password, hash);
     if (!users_admit(users, user, hash) || name.size > USER_NAME_SIZE_MAX)
         return false;
@@ -95,29 +103,30 @@ bool token_make(struct tokens *tokens, const struct users *users, struct span na
     store_u64(bytes + END_AT, (uint64_t)(wall_ns + tokens->life_ns));
     store_u64(bytes + SERIAL_AT, ++tokens->made);
     memcpy(bytes + NAME_AT, user->name.data, name.size);
-    memcpy(bytes + head_size, users_admit(users, user, no_hash) ? no_hash : hash, USER_HASH_SIZE);
-    (void)crypto_sign_detached(signature, NULL, bytes, head_size + USER_HASH_SIZE, tokens->secret_key);
+    store_unshown(bytes + head_size, user, users_admit(users, user, no_hash) ? no_hash : hash);
+    (void)crypto_sign_detached(signature, NULL, bytes, head_size + UNSHOWN_SIZE, tokens->secret_key);
     memcpy(bytes + head_size, signature, SIGNATURE_SIZE);
     base64_encode(span_of(bytes, head_size + SIGNATURE_SIZE), out);
     return true;
 }
 
-/* Was it signed for this hash? Unless it `checks`, it only looks whether it has found that before. */
-static bool is_signed_for(struct tokens *tokens, struct span token, const uint8_t *hash, bool checks)
+/* Was it signed for this user and hash? Unless it `checks`, it only looks whether it has found that before. */
+static bool is_signed_for(struct tokens *tokens, struct span token, const struct known_user *user, const uint8_t *hash,
+                          bool checks)
 {
-    uint8_t digest[sizeof tokens->genuine[0]], message[SIGNED_SIZE_MAX + USER_HASH_SIZE];
+    uint8_t digest[sizeof tokens->genuine[0]], message[SIGNED_SIZE_MAX + UNSHOWN_SIZE];
     size_t head_size = token.size - SIGNATURE_SIZE;
     memcpy(message, token.data, token.size);
-    memcpy(message + token.size, hash, USER_HASH_SIZE);
-    int status = crypto_generichash(digest, sizeof digest, message, token.size + USER_HASH_SIZE, NULL, 0);
+    store_unshown(message + token.size, user, hash);
+    int status = crypto_generichash(digest, sizeof digest, message, token.size + UNSHOWN_SIZE, NULL, 0);
     invariant(status == 0, "libsodium makes a digest of any bytes");
     uint8_t *remembered = tokens->genuine[load_u32(digest) % TOKENS_REMEMBERED];
     if (!checks)
         return sodium_memcmp(remembered, digest, sizeof digest) == 0;
     const uint8_t *signer = find_key(tokens, token.data + SIGNER_AT);
-    memcpy(message + head_size, hash, USER_HASH_SIZE);
+    store_unshown(message + head_size, user, hash);
     if (signer == NULL ||
-        crypto_sign_verify_detached(token.data + head_size, message, head_size + USER_HASH_SIZE, signer) != 0)
+        crypto_sign_verify_detached(token.data + head_size, message, head_size + UNSHOWN_SIZE, signer) != 0)
         return false;
     memcpy(remembered, digest, sizeof digest);
     return true;
@@ -127,11 +136,11 @@ static bool is_genuine(struct tokens *tokens, const struct users *users, const s
                        struct span token, bool checks)
 {
     for (struct span line = user_line(user->text, USER_PASSWORDS), hash; user_next_word(&line, &hash);)
-        if (hash.size == USER_HASH_SIZE && is_signed_for(tokens, token, hash.data, checks))
+        if (hash.size == USER_HASH_SIZE && is_signed_for(tokens, token, user, hash.data, checks))
             return users_admit(users, user, hash.data);
-    if (users_password_is_of(users, user->name) && is_signed_for(tokens, token, users->password_hash, checks))
+    if (users_password_is_of(users, user->name) && is_signed_for(tokens, token, user, users->password_hash, checks))
         return users_admit(users, user, users->password_hash);
-    return users_admit(users, user, no_hash) && is_signed_for(tokens, token, no_hash, checks);
+    return users_admit(users, user, no_hash) && is_signed_for(tokens, token, user, no_hash, checks);
 }
 
 /* Empty: it is no base64. */
