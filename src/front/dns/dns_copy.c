@@ -123,6 +123,10 @@ void dns_copy_turn(struct dns_copy *copy)
     }
     if (copy->group.exists && !copy->asking && copy->ask_ns <= copy->access->now_ns)
         ask_quorum(copy);
+    if (copy->cluster_history != NULL && copy->history.kept != *copy->cluster_history) {
+        copy->history.kept = *copy->cluster_history;
+        copy->history.due = 0;
+    }
     if (copy->history.due != 0 && (!copy->group.exists || names_compactor_knows_etcd_port(copy->access->node, false)))
         copy->history.due = 0;
     names_compactor_turn(&copy->history, copy->access, copy->number);

@@ -14,6 +14,7 @@ struct dns_copy {
     struct access *access;
     struct service_group group;
     struct names_compactor history;
+    const int64_t *cluster_history; /* front_setup.etcd_history; set it after dns_copy_init */
     int64_t age_ns_max;
 
     uint32_t number;          /* of the group that the rest is about */

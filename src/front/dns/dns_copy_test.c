@@ -196,6 +196,18 @@ static void a_long_history_is_compacted_unless_an_etcd_port_does_that(void **sta
     assert_true(serves_after_read(1100002, 1100002) && the.compacted_at == 100002);
 }
 
+/* A gateway's etcd port cannot be seen from here, but its clients rely on the same setting. */
+static void the_history_is_kept_as_long_as_the_cluster_says(void **state)
+{
+    (void)state;
+    int64_t kept = 0;
+    the.copy.cluster_history = &kept;
+    assert_true(serves_after_read(2000000, 2000000) && the.compacted_at == 0);
+    kept = 3000000;
+    assert_true(serves_after_read(3000000, 3000000) && the.compacted_at == 0);
+    assert_true(serves_after_read(4000000, 4000000) && the.compacted_at == 1000000);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -203,6 +215,7 @@ int main(void)
     const struct CMUnitTest tests[] = {TEST(a_copy_that_always_lags_a_little_serves_and_one_that_stands_still_does_not),
                                        TEST(a_revision_that_never_comes_is_not_awaited_for_ever),
                                        TEST(a_copy_that_goes_back_voids_the_cache_and_is_confirmed_anew),
+                                       TEST(the_history_is_kept_as_long_as_the_cluster_says),
                                        TEST(a_long_history_is_compacted_unless_an_etcd_port_does_that)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -281,6 +281,7 @@ static void *create(const struct front_setup *setup)
     front->cache = (struct dns_cache){.heap = heap, .secret = {setup->secret[0], setup->secret[1]}};
     dns_copy_init(&front->copy, &front->access, setup->shared_protocol,
                   option_number(setup->values[DNS_OPTION_MAX_AGE], MAX_AGE_S_MAX) * NS_PER_S);
+    front->copy.cluster_history = setup->etcd_history;
     dns_resolver_init(&front->resolver, heap, setup->secret, dns_lookup_resolved);
     buffer_init(&front->datagrams, heap);
     return front;
