@@ -45,6 +45,17 @@ struct victim {
     uint64_t worth;
 };
 
+/* A write does not pay with its own keys. If it finds no others, the nodes' proposals make the room. */
+static bool is_just_written(const struct kv *kv, const struct entry *entry)
+{
+    return entry->version == kv->index && (kv->level == 0 || kv->level >= LEVEL_MAXMEMORY);
+}
+
+static bool goes_last(const struct kv *kv, const struct entry *entry)
+{
+    return is_just_written(kv, entry) || tx_holds_key(kv, entry_key(entry));
+}
+
 static uint64_t worth_of(struct kv_call *call, const struct entry *entry)
 {
     const struct kv *kv = call->kv;
@@ -52,7 +63,7 @@ static uint64_t worth_of(struct kv_call *call, const struct entry *entry)
         return UINT64_MAX;
     if (entry_deadline_ms(entry) <= kv->now_ms || kv_shard_hides(&kv->shard, entry_key(entry)))
         return 0;
-    if (tx_holds_key(kv, entry_key(entry)))
+    if (goes_last(kv, entry))
         return UINT64_MAX;
     if (kv->settings[KV_POLICY] == POLICY_VOLATILE_TTL)
         return (uint64_t)entry_deadline_ms(entry);
@@ -74,7 +85,7 @@ static void sample(struct kv_call *call, uint32_t db, struct victim *worst)
     const struct kv *kv = call->kv;
     const struct table *table = kv->databases[db]->table;
     const struct deadline *first = kv_deadlines_first(&kv->databases[db]->deadlines);
-    bool exact = kv->settings[KV_POLICY] == POLICY_VOLATILE_TTL && !tx_holds_key(kv, entry_key(first->entry));
+    bool exact = kv->settings[KV_POLICY] == POLICY_VOLATILE_TTL && !goes_last(kv, first->entry);
     uint64_t wanted = exact ? 0 : (uint64_t)kv->settings[KV_SAMPLES] * SAMPLES_FACTOR, found = 0;
     struct table_cursor cursor;
     kv_table_seek(table, kv_call_random(call, UINT64_MAX), &cursor);
@@ -128,7 +139,8 @@ static void pay(struct kv_call *call, uint64_t before, uint64_t victims_max)
 {
     struct kv *kv = call->kv;
     for (struct victim worst; kv_bytes(kv) > before && victims_max > 0 && choose(call, &worst); victims_max--)
-        if (kv_call_random(call, kv_store_charge(kv, worst.entry)) >= kv_bytes(kv) - before || !take(kv, &worst))
+        if (is_just_written(kv, worst.entry) ||
+            kv_call_random(call, kv_store_charge(kv, worst.entry)) >= kv_bytes(kv) - before || !take(kv, &worst))
             return;
 }
 

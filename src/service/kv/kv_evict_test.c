@@ -106,12 +106,46 @@ static void test_a_limit_that_members_keep_themselves_makes_room_first(void **st
     kv_test_free(t);
 }
 
+static void test_a_write_does_not_evict_its_own_key(void **state)
+{
+    (void)state;
+    for (int policy = POLICY_NOEVICTION + 1; policy <= POLICY_VOLATILE_TTL; policy++) {
+        struct kv_test *t = kv_test_start();
+        char line[64];
+        snprintf(line, sizeof line, "CONFIGURE maxmemory-policy %d", policy);
+        expect(t, line, "+OK|");
+        t->flags |= KV_FLAG_EVICT;
+        for (int i = 10; i < 40; i++) {
+            snprintf(line, sizeof line, "SET k%d x EX %d", i, 1000 - i);
+            expect(t, line, "+OK|");
+            snprintf(line, sizeof line, "EXISTS k%d", i);
+            expect(t, line, ":1|");
+        }
+        expect(t, "DBSIZE", ":1|"); /* each has paid with the one before */
+        kv_test_free(t);
+    }
+}
+
+static void test_an_older_level_evicts_as_its_builds_do(void **state)
+{
+    (void)state;
+    struct kv_test *t = kv_test_start();
+    t->level = LEVEL_MAXMEMORY - 1;
+    expect(t, "CONFIGURE maxmemory-policy 1", "+OK|");
+    t->flags |= KV_FLAG_EVICT;
+    expect(t, "SET k x", "+OK|");
+    expect(t, "DBSIZE", ":0|");
+    kv_test_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_policy_takes_its_victims),
         cmocka_unit_test(test_what_is_read_often_outlives_what_is_new),
         cmocka_unit_test(test_a_limit_that_members_keep_themselves_makes_room_first),
+        cmocka_unit_test(test_a_write_does_not_evict_its_own_key),
+        cmocka_unit_test(test_an_older_level_evicts_as_its_builds_do),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
