@@ -109,12 +109,24 @@ static bool is_wanted(const struct ask *ask)
     return !etcd_call_is_over(call) || call->hears_late;
 }
 
+static void note_forwarded(struct etcd_front *front, uint32_t group, struct span bytes)
+{
+    struct names_answer answer;
+    if (!names_answer_open(bytes, &answer) || group != front->group.number)
+        return;
+    if (group != front->forwarded.group || answer.revision > front->forwarded.revision)
+        front->forwarded.revision = answer.revision;
+    front->forwarded.group = group;
+}
+
 static void on_answer(const struct ask *ask, const struct answer *answer)
 {
     struct etcd_call *call = ask->context;
     struct etcd_front *front = call->front;
     front->ask_count--;
     front->ask_bytes -= ask->command.size;
+    if (!front->copy_caught_up && answer->kind == ANSWER_VALUE)
+        note_forwarded(front, ask->group, answer->bytes);
     /* A forwarded read says nothing about a copy, which may take over before the front's next turn. */
     uint64_t index;
     if (!front->copy_caught_up && ask->read && answer->kind == ANSWER_VALUE)
@@ -148,13 +160,21 @@ bool etcd_read_here(struct etcd_front *front, struct span command, struct buffer
     return etcd_copy_index(front, &index) && node_read_local(front->access.node, front->group.number, command, reply);
 }
 
-/* False: this node has no copy. */
-static bool answer_here(struct etcd_call *call, struct span command, etcd_answered *answered)
+static bool goes_back(const struct etcd_front *front, struct span reply)
+{
+    struct names_answer answer;
+    return front->forwarded.group == front->group.number && names_answer_open(reply, &answer) &&
+           answer.revision < front->forwarded.revision;
+}
+
+/* False: this node has no copy that will do. */
+static bool answer_here(struct etcd_call *call, struct span command, enum etcd_asking asking, etcd_answered *answered)
 {
     struct etcd_front *front = call->front;
     struct buffer reply = front->reply; /* `answered` may read again */
     buffer_init(&front->reply, reply.heap);
-    bool read = etcd_read_here(front, command, &reply);
+    bool read = etcd_read_here(front, command, &reply) &&
+                !(asking == ETCD_READ_SERIALIZABLE && goes_back(front, buffer_span(&reply)));
     if (read)
         take_value(call, buffer_span(&reply), answered);
     buffer_free(&front->reply);
@@ -171,7 +191,8 @@ static bool has_too_many(const struct etcd_front *front, struct span command)
 void etcd_call_ask(struct etcd_call *call, struct span command, enum etcd_asking asking, etcd_answered *answered)
 {
     struct etcd_front *front = call->front;
-    if (etcd_call_is_over(call) || (asking == ETCD_READ_HERE && answer_here(call, command, answered)))
+    bool tries_copy = asking == ETCD_READ_HERE || asking == ETCD_READ_SERIALIZABLE;
+    if (etcd_call_is_over(call) || (tries_copy && answer_here(call, command, asking, answered)))
         return;
     const struct ask ask = {.group = front->group.number,
                             .read = asking != ETCD_UPDATE,

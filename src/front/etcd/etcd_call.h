@@ -157,6 +157,8 @@ enum etcd_asking {
     ETCD_UPDATE,
     ETCD_READ,      /* linearizable */
     ETCD_READ_HERE, /* this node's own copy, and then `answered` runs at once; without a copy, like ETCD_READ */
+    /* The same, but also like ETCD_READ while the copy is behind what another node has answered to this one. */
+    ETCD_READ_SERIALIZABLE,
 };
 /* Gives a command (names_request.h) to the group. Every error finishes the call. Not inside the node's turn. */
 void etcd_call_ask(struct etcd_call *call, struct span command, enum etcd_asking asking, etcd_answered *answered);

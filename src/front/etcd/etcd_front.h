@@ -109,6 +109,10 @@ struct etcd_front {
     int64_t leaderless_ns; /* from then on the node counts as having no leader; INT64_MAX: it has one */
     int64_t wall_ahead_ns; /* of the monotone clock, in the last turn */
     bool copy_caught_up;   /* a linearizable read has been answered since the node started or got its copy */
+    struct {
+        uint32_t group;
+        int64_t revision;
+    } forwarded; /* the highest that was answered while the node had no copy that had caught up */
     struct tokens tokens;
     int64_t credits_paid_ns; /* for login_gives_credit */
     struct {

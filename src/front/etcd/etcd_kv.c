@@ -202,7 +202,7 @@ static void take_operation(struct etcd_call *call, const ProtobufCMessage *reque
         compose_delete(&composing, (const Etcdserverpb__DeleteRangeRequest *)request);
     else
         compose_txn(&composing, (const Etcdserverpb__TxnRequest *)request);
-    enum etcd_asking reading = composing.serializable && !composing.linearizable ? ETCD_READ_HERE : ETCD_READ;
+    enum etcd_asking reading = composing.serializable && !composing.linearizable ? ETCD_READ_SERIALIZABLE : ETCD_READ;
     bool composed = names_end(&composing.writer);
     if (operations > call->front->operations_max)
         etcd_call_fail(call, NAMES_TOO_MANY_OPS);

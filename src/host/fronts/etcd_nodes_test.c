@@ -1,6 +1,7 @@
 /* The etcd front at node 3 of a cluster with shards, which has no copy of the group `names` at first. */
 #include "access/front_kind.h"
 #include "access/service_group.h"
+#include "node/succession/succession_internal.h"
 #include "testing/front_nodes_testing.h"
 
 extern const struct front_kind etcd_front_kind;
@@ -111,12 +112,66 @@ static void a_forwarded_read_does_not_vouch_for_a_new_copy(void **state)
     assert_response("*\"revision\":\"3\"*\"created\":true*");
 }
 
+static int fillings_allowed;
+
+static bool is_further_filling(struct bench *network, const struct header *header)
+{
+    return network->receiver == 3 && header->kind == HEADER_NODE && header->type == FILL_BATCH &&
+           fillings_allowed-- <= 0;
+}
+
+/* What that node sends to node 3 stays on its way. */
+static void pass_with_slow_link(uint32_t slow, int hops)
+{
+    for (; hops > 0; hops--) {
+        (void)kind->turn(etcd, bench->now_ns, bench->now_ns);
+        bench->now_ns += 5 * NS_PER_MS;
+        for (uint32_t id = 1; id <= NODES; id++)
+            turn_at(id);
+        for (uint32_t from = 1; from <= NODES; from++)
+            for (uint32_t to = 1; to <= NODES; to++)
+                if (from != to && (from != slow || to != 3))
+                    (void)bench_carry(bench, from, to);
+    }
+}
+
+/* One member fills the copy over a slow link, while the other answers a read that sees a later update. */
+static void a_serializable_read_does_not_go_back_to_a_new_copy(void **state)
+{
+    (void)state;
+    static const char range[] = "{\"key\":\"L3NreWRucy9r\",\"serializable\":true}";
+    post("kv/range", range);
+    pass_with_etcd(100);
+    assert_response("*\"revision\":\"1\"*");
+    ask(admin, "MEMBER.PLAN names 1,2", "+OK");
+    pass_with_etcd(3000);
+    bench->lose = is_further_filling;
+    send_to(admin, "MEMBER.PLAN names 1,2,3");
+    pass_with_slow_link(2, 60);
+    send_to(admin, "NAME.PUT /skydns/k {}");
+    pass_with_slow_link(2, 10);
+    hears(admin, "+OK +OK");
+    post("kv/range", range);
+    pass_with_slow_link(2, 10);
+    assert_response("*\"revision\":\"2\"*");
+    fillings_allowed = 1;
+    (void)bench_carry(bench, 2, 3);
+    pass_with_etcd(20);
+    assert_true(has_copy());
+    post("kv/range", range);
+    pass_with_etcd(20);
+    bench->lose = NULL;
+    pass_with_etcd(3000);
+    assert_response("*\"revision\":\"2\"*");
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down_with_etcd)
     const struct CMUnitTest tests[] = {
         TEST(the_status_names_the_leader),
         TEST(a_forwarded_read_does_not_vouch_for_a_new_copy),
+        TEST(a_serializable_read_does_not_go_back_to_a_new_copy),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
