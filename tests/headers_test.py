@@ -23,7 +23,7 @@ PUBLIC = [
     ["-x", "c++", "-std=c++17", "-pedantic-errors"],
 ]
 PRIVATE = [["-x", "c", "-std=c17", "-Wpedantic", "-Wstrict-prototypes", "-D_DEFAULT_SOURCE", "-isystem", GENERATED,
-            "-isystem", "/usr/share/include/llhttp"]]  # where Debian 12 has it
+            "-isystem", "/usr/share/include/llhttp", "-isystem", "/usr/include/lua5.4"]]  # where Debian 12 has them
 
 
 def headers_below(folder):

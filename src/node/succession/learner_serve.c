@@ -4,6 +4,7 @@
 #include "node/succession/succession_internal.h"
 
 enum { BATCH_BYTES_MAX = 256 << 10, FAR_BATCH_BYTES_MAX = 2 << 20 };
+enum { FAR_BEHIND = 64 /* commands */, CATCH_UP_BYTES = 4 << 10 };
 enum { CROWDED_STOP_OPEN_MAX = 8 }; /* checkpoints; more than cuts of the log open, so that those cannot take all */
 enum { STILL_CHECKPOINT_TIMES = 8 };
 
@@ -93,7 +94,11 @@ static void answer(struct member *member, struct fellow *to)
         return;
     }
     struct buffer bytes;
-    int error = read_batch(member, to, batch_bytes(&spec->tuning, peer), &bytes);
+    size_t size = batch_bytes(&spec->tuning, peer);
+    /* If batches are very small, one in a round trip is no more than the group commits meanwhile. */
+    if (size < CATCH_UP_BYTES && member->state_index > to->after + FAR_BEHIND)
+        size = CATCH_UP_BYTES;
+    int error = read_batch(member, to, size, &bytes);
     if (error == OK && bytes.size > 0 && awaits_next_read(node, to)) {
         to->gathering.bytes = bytes;
         to->waits = true;
