@@ -14,6 +14,7 @@ CTEST = ctest --preset dev --no-tests=error -j $(JOBS)
 .DELETE_ON_ERROR:
 .PHONY: all help setup-build setup-test setup-long setup-lint setup-bench setup-deb build release program up
 .PHONY: quick test test-long test-extra lint bench install deb clean
+.PHONY: setup-site verify site
 
 all: build
 
@@ -27,6 +28,8 @@ help:
 	@echo 'make lint       check the format and the scripts of what has changed (ARGS=--fix formats)'
 	@echo 'make release    build build-release/lockstep, the optimised build (PROFILE=yes adds a profile, and takes far longer)'
 	@echo 'make bench      build the release with a profile, and run the benchmarks (ARGS=...)'
+	@echo 'make verify     run campaigns, model checks and runs with a rule switched off (ARGS="--scale 20")'
+	@echo 'make site       write the manual and the lessons to build/site, as a site that needs no network'
 	@echo 'make install    build the release and install it (PREFIX, DESTDIR; SITE=no leaves out the site of the lessons)'
 	@echo 'make deb        make Debian packages in build-deb (ARGS="--pack build-release" takes that build)'
 	@echo 'make clean      remove all build directories'
@@ -48,6 +51,9 @@ setup-lint:
 setup-bench:
 	@tools/setup build bench
 	@tools/setup-conda bench
+
+setup-site:
+	@tools/setup site
 
 setup-deb:
 	@tools/setup build deb
@@ -97,6 +103,15 @@ lint: setup-lint
 bench: PROFILE ?= yes
 bench: setup-bench release
 	@exec bench/run $(ARGS)
+
+verify: build-dev/build.ninja
+	@cmake --build --preset dev
+	@exec tools/verify $(ARGS)
+
+# MkDocs empties the folder, so the lessons come second.
+site: build setup-site
+	@mkdocs build
+	@build/lockstep lessons --html build/site/lessons
 
 install: release
 	@DESTDIR='$(DESTDIR)' cmake --install build-release --prefix '$(PREFIX)'

@@ -1,13 +1,14 @@
 #!/usr/bin/python3
 # test: quick computes
-"""Checks that the pages' links, anchors and paths lead somewhere, that the index lists every page, and that every page
-that code, messages or tests name is there. usage: manual_links_test.py"""
+"""Checks that the pages' links, anchors and paths lead somewhere, that the front pages list every page, and that every
+page that code, messages or tests name is there. usage: manual_links_test.py"""
 import re
 import unittest
 from pathlib import Path
 
 SOURCE = Path(__file__).resolve().parent.parent
 PAGES = sorted(SOURCE.glob("docs/**/*.md"))
+FRONTS = [SOURCE / "docs" / name for name in ("README.md", "database.md", "library/README.md", "laboratory/README.md")]
 FOLDERS = """bench cmake docs examples exercises fuzz include lab lessons lib packaging plugins
     scenarios src tests tools web""".split()
 
@@ -45,10 +46,11 @@ class Links(unittest.TestCase):
         text = "# A `b`, c\n[1](#a-b-c) [2](#d) [3](gone.md) [4](README.md#lockstep) [5](README.md#e) `src/gone.c`"
         self.assertEqual(list(dead_ends(text, SOURCE)), ["#d", "gone.md", "README.md#e", "src/gone.c"])
 
-    def test_the_index_lists_every_page(self):
-        index = SOURCE / "docs/README.md"
-        names = [page.relative_to(index.parent) for page in PAGES if page != index]
-        self.assertEqual([str(name) for name in names if f"]({name})" not in read(index)], [])
+    def test_the_front_pages_list_every_page_once(self):
+        """The site's navigation is made of these rows."""
+        listed = FRONTS + [(front.parent / name).resolve() for front in FRONTS
+                           for name in re.findall(r"(?m)^\| \[.+?\]\((.+?)\) \|", read(front))]
+        self.assertEqual({str(page): listed.count(page) for page in PAGES if listed.count(page) != 1}, {})
 
     def test_pages_that_are_named_exist(self):
         paths = [*SOURCE.glob("*.md"), *(path for folder in FOLDERS for path in (SOURCE / folder).rglob("*"))]
