@@ -1,9 +1,12 @@
 #!/bin/sh
+# test: long unsanitized online timeout=600 --manual
 # test: long unsanitized online
 # test: extra unsanitized online --lessons
 # test: long unsanitized online --paths
 # The page of --html in a headless chromium, with more than a hundred thousand events, and with a broken property.
 # With --lessons it is the site of the lessons instead, and with --paths its guided course and its search.
+#
+# With --manual it is the site of the manual.
 #
 # playwright-core (tests/viewer/package.json and its lock file) is installed into the build directory at the first run.
 # Leaves screenshots there. Exit status 77: it cannot run here, and why.
@@ -21,6 +24,7 @@ skip() {
 }
 command -v node >/dev/null 2>&1 || skip "there is no node"
 [ -n "$browser" ] || skip "there is no chromium"
+[ "${1:-}" != --manual ] || work="$work-manual" # it may run beside the others
 mkdir -p "$work"
 if ! cmp -s "$here/package-lock.json" "$work/package-lock.json" || [ ! -d "$work/node_modules/playwright-core" ]; then
     command -v npm >/dev/null 2>&1 || skip "there is no npm to install playwright-core with"
@@ -29,6 +33,13 @@ if ! cmp -s "$here/package-lock.json" "$work/package-lock.json" || [ ! -d "$work
         { rm -f "$work/package-lock.json"; skip "npm cannot install playwright-core: $(tail -1 "$work/npm.log")"; }
 fi
 export LOCKSTEP_VIEWER_MODULES="$work" LOCKSTEP_CHROMIUM="$browser"
+
+if [ "${1:-}" = --manual ]; then
+    command -v mkdocs >/dev/null 2>&1 || skip "there is no mkdocs"
+    mkdocs build --config-file "$LOCKSTEP_SOURCE/mkdocs.yml" --site-dir "$work/site"
+    "$program" lessons raft-figure-8 --html "$work/site/lessons"
+    exec node "$here/manual_test.mjs" "$work/site" "$work/manual"
+fi
 
 if [ "${1:-}" = --lessons ]; then
     rm -rf "$work/site"

@@ -6,9 +6,11 @@ search is a script, because a page that is opened from the file system may not f
 """
 
 import json
+import logging
 import os
 import posixpath
 import re
+import textwrap
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -58,6 +60,8 @@ def slug(heading: str, separator: str) -> str:
 
 
 def on_config(config: Any) -> None:
+    # It would list the hundreds of pages under source/ as missing from the navigation.
+    logging.getLogger("mkdocs.structure.nav").setLevel(logging.WARNING)
     config.nav = [{title: contents(front)} for title, front in BOOKS.items()]
     config.mdx_configs["toc"]["slugify"] = slug
 
@@ -96,7 +100,11 @@ def on_page_markdown(markdown: str, page: Any, config: Any, files: Files) -> str
         text = re.sub(rf"(?m)^(?!{ITEM})(\S.*:\n)(?={ITEM})", r"\1\n", text)
         return LINK.sub(relink, text)
 
-    return markdown if own.startswith("source/") else in_prose(adapt, markdown)
+    if own.startswith("source/"):
+        return markdown
+    # It knows no fenced block within an item either.
+    markdown = re.sub(r"(?ms)^ +```.*?^ +```$", lambda block: f"\n{textwrap.dedent(block[0])}\n", markdown)
+    return in_prose(adapt, markdown)
 
 
 def on_page_content(html: str, page: Any, config: Any, files: Files) -> str:

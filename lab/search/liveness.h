@@ -23,8 +23,7 @@
 
 #include "lab/world/world.h"
 
-/* For each node; more than ten times what the slowest of hundreds of sound runs needed
- * (docs/reference/verification.md). */
+/* For each node; more than ten times what the slowest of hundreds of sound runs needed. */
 enum { LIVENESS_STEPS_A_NODE_MAX = 1000 };
 /* Members draw their timers from one to two election timeouts. */
 enum { LIVENESS_TIMEOUTS_MAX = 4 };

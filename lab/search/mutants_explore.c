@@ -27,7 +27,7 @@ void mutants_explore(const struct protocol *protocol, struct mutant_measure *mea
                                                                              : measure->mutant.ablation;
     config.memory_bytes_max = MEMORY_BYTES_MAX;
     if (config.property == NULL || !config.property->rounds)
-        return; /* others are explored with options that depend on the rule: docs/reference/verification.md */
+        return; /* others are explored with options that depend on the rule: tools/verify */
     struct explorer *explorer = explore_create(&config, why, sizeof why);
     if (explorer == NULL)
         return;

@@ -53,7 +53,7 @@ def rows_of(bench: Bench, system: System, shards: int) -> list[list[str]]:
     used_us = {node: processor_us(pid) - used_us[node] for node, (pid, _, _) in before.items()}
     after = statuses(clients)
     rows = []
-    for role, follows in (("voters", False), ("followers", True)):
+    for role, follows in (("voters", False), ("learners", True)):
         nodes = [each["node"] for each in listed if each["follower"] == follows]
         columns: list[list[float]] = [
             [copies[node] for node in nodes], [peer_connections(system, after[node][0]) for node in nodes],
@@ -67,7 +67,8 @@ def rows_of(bench: Bench, system: System, shards: int) -> list[list[str]]:
 
 def measure(bench: Bench, kind: Kind) -> None:
     rows, most = [], bench.options.most_nodes
-    for nodes, shards in ((3, 1000), (9, 18), (9, 72), (most, 2 * most)):
+    sizes = [(3, 1000), (9, 18), (9, 72)]
+    for nodes, shards in [size for size in sizes if size[0] <= most] + [(most, 2 * most)] * (most > 9):
         bench.say(f"shards-idle: {nodes} nodes, {shards} shards")
         with bench.running(kind(nodes, shards)) as system:
             rows += rows_of(bench, system, shards)
@@ -77,5 +78,5 @@ def measure(bench: Bench, kind: Kind) -> None:
         f"hosts, its connections to other nodes, and during {MEASURE_S} s the messages that it receives per second and "
         "its share of a core. "
         "The figures are the median of the nodes, and the maximum in parentheses. Voters are the members of `default`, "
-        "which all know each other; the other nodes follow that group.",
+        "which all know each other; any other nodes are learners of that group.",
         ["cluster", "copies", "connections", "messages/s", "processor"], rows)
