@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # test: quick computes unsanitized
-"""tools/verify writes its tables between a page's marks, and writes nothing after a violation or an unnoticed mutant."""
+"""tools/verify writes its tables between a page's marks, and nothing after a violation or an unnoticed mutant."""
 import os
 import subprocess
 import tempfile
@@ -39,8 +39,8 @@ class Verify(unittest.TestCase):
         self.assertIn("replay: lockstep sim raft", done.stderr)
 
     def test_a_broken_rule_that_goes_unnoticed_fails(self):
-        done, page = self.verify("explore.*vote-not-stored", '[ $1 = version ] || set -- explore raft --timers election=1\n'
-                                                             'exec "$program" "$@"')
+        done, page = self.verify("explore.*vote-not-stored",
+                                 '[ $1 = version ] || set -- explore raft --timers election=1\nexec "$program" "$@"')
         self.assertEqual((done.returncode, page), (1, PAGE))
         self.assertIn("no violation", done.stderr)
 

@@ -109,8 +109,8 @@ def on_page_markdown(markdown: str, page: Any, config: Any, files: Files) -> str
 
 def on_page_content(html: str, page: Any, config: Any, files: Files) -> str:
     """A wide table scrolls by itself. In a cell's code, Python-Markdown keeps the backslash that escapes a bar."""
-    return re.sub(r"(?s)<table>.*?</table>", lambda table: '<div class="table">' + table[0].replace("\\|", "|") + "</div>",
-                  html)
+    return re.sub(r"(?s)<table>.*?</table>",
+                  lambda table: '<div class="table">' + table[0].replace("\\|", "|") + "</div>", html)
 
 
 def on_post_build(config: Any) -> None:

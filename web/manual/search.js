@@ -6,6 +6,7 @@ const form = document.getElementById("search");
 
 lunr.tokenizer.separator = /[^\p{L}\p{N}_]/u;
 const index = lunr(function () {
+  this.pipeline.remove(lunr.stopWordFilter); // GET is one of its words
   this.field("title", { boost: 4 });
   this.field("page", { boost: 2 });
   this.field("text");
@@ -42,7 +43,8 @@ function result({ ref, matchData }) {
 }
 
 function search() {
-  const words = lunr.tokenizer(form.q.value).filter(lunr.stopWordFilter);
+  const typed = lunr.tokenizer(form.q.value);
+  const words = typed.some(lunr.stopWordFilter) ? typed.filter(lunr.stopWordFilter) : typed;
   const book = form.book.value;
   let all = words.length ? index.query((query) => query.term(words)) : [];
   if (words.length && !all.length) // perhaps the word is not typed to its end
