@@ -142,7 +142,7 @@ static bool write_begin(void)
 {
     if (wal.busy || wal.unwritten == 0)
         return false;
-    demand_write_begun(&demand);
+    demand_write_begun(&demand, 1);
     wal.busy = !write_blocks_loop();
     wal.size = (wal.unwritten + BLOCK_SIZE - 1) / BLOCK_SIZE * BLOCK_SIZE;
     wal.unwritten = 0;

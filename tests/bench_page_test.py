@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # test: long computes unsanitized
-"""bench/run replaces all tables of the page on speed and nothing else, and that page names every other section."""
+"""bench/run replaces all tables of the page on speed and nothing else, that page names every other section, and the
+benchmarks' own programs compile."""
 import os
 import re
 import subprocess
@@ -33,6 +34,13 @@ class Page(unittest.TestCase):
         self.assertIn("tls", known)
         named = PAGE.split("<!-- end -->")[1]
         self.assertEqual([name for name in known if (name in on_page) == (f"`{name}`" in named)], [])
+
+    def test_the_programs_that_a_run_compiles_still_compile(self):
+        scripts = "".join(path.read_text() for path in [SOURCE / "bench/run", *SOURCE.glob("bench/cost/**/*.py")])
+        names = set(re.findall(r"""compiled\(["'](\w+)""", scripts))
+        self.assertIn("floor", names)
+        subprocess.run(["cc", "-std=c17", "-D_GNU_SOURCE", "-fsyntax-only", f"-I{SOURCE}/src",
+                        *(SOURCE / f"bench/{name}.c" for name in names)], check=True)
 
 
 if __name__ == "__main__":
