@@ -42,6 +42,11 @@ class Links(unittest.TestCase):
             with self.subTest(str(page)):
                 self.assertEqual(list(dead_ends(read(page), page.parent)), [])
 
+    def test_links_of_generated_tables_lead_somewhere(self):
+        for script in [SOURCE / "tools/verify", SOURCE / "bench/run", *SOURCE.glob("bench/cost/**/*.py")]:
+            links = " ".join(re.findall(r"\]\(\.\./[^)\s]+\)", read(script)))
+            self.assertEqual(list(dead_ends(links, SOURCE / "docs/reference")), [], script)
+
     def test_dead_ends_are_noticed(self):
         text = "# A `b`, c\n[1](#a-b-c) [2](#d) [3](gone.md) [4](README.md#lockstep) [5](README.md#e) `src/gone.c`"
         self.assertEqual(list(dead_ends(text, SOURCE)), ["#d", "gone.md", "README.md#e", "src/gone.c"])
