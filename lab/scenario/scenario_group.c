@@ -77,7 +77,7 @@ static void take_elections(lua_State *state, struct stage *stage)
 {
     luaL_checktype(state, -1, LUA_TTABLE);
     memset(stage->next_elections_ns, 0, sizeof stage->next_elections_ns);
-    for (lua_pushnil(state); lua_next(state, -2) != 0; lua_pop(state, 1)) {
+    for (lua_pushnil(state); scenario_lua_next(state, -2); lua_pop(state, 1)) {
         lua_Integer node = lua_isinteger(state, -2) ? lua_tointeger(state, -2) : 0;
         if (node < 1 || node > (lua_Integer)stage->next.node_count)
             luaL_error(state, "elections gives each node its time: { \"100ms\", \"300ms\" } or { [3] = \"100ms\" }");
@@ -251,8 +251,7 @@ static void add_breaks_of_options(lua_State *state, struct stage *stage)
         take_break(state, &stage->next, *name);
 }
 
-/* What later settings depend on, or override. They are read in this order, behind protocol and nodes, since the order
- * of lua_next differs from process to process. */
+/* What later settings depend on, or override. They are read in this order, behind protocol and nodes. */
 static const char *const early_settings[] = {"drawn", "with", "service", "breaks", NULL};
 
 static bool is_read_early(const char *name)
@@ -275,7 +274,7 @@ static void take_settings(lua_State *state, struct stage *stage)
     }
     if (!stage->next.calm)
         stage->next.heal_at_ns = 0;
-    for (lua_pushnil(state); lua_next(state, 1) != 0; lua_pop(state, 1)) {
+    for (lua_pushnil(state); scenario_lua_next(state, 1); lua_pop(state, 1)) {
         if (lua_type(state, -2) != LUA_TSTRING)
             luaL_error(state, "group takes names and values: group { protocol = \"raft\", nodes = 3 }");
         if (!is_read_early(lua_tostring(state, -2)))

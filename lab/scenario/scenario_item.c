@@ -216,7 +216,7 @@ static void unknown_kind(lua_State *state, const char *name)
 static void check_keys(lua_State *state, enum plan_kind kind)
 {
     int table = lua_gettop(state);
-    for (lua_pushnil(state); lua_next(state, table) != 0; lua_pop(state, 1)) {
+    for (lua_pushnil(state); scenario_lua_next(state, table); lua_pop(state, 1)) {
         if (lua_isinteger(state, -2) && lua_tointeger(state, -2) == 1)
             continue;
         const char *name = lua_type(state, -2) == LUA_TSTRING ? lua_tostring(state, -2) : NULL;

@@ -178,6 +178,29 @@ static int sorted_pairs(lua_State *state)
     return 2;
 }
 
+bool scenario_lua_next(lua_State *state, int table)
+{
+    table = lua_absindex(state, table);
+    luaL_checkstack(state, 4, NULL);
+    bool begins = lua_isnil(state, -1), found = false;
+    struct key last = begins ? (struct key){0} : key_at_top(state), least = {0};
+    for (lua_pushnil(state); lua_next(state, table) != 0;) {
+        lua_pop(state, 1);
+        struct key key = key_at_top(state);
+        if ((begins || compare_keys(&key, &last) > 0) && (!found || compare_keys(&key, &least) < 0)) {
+            least = key;
+            found = true;
+        }
+    }
+    lua_pop(state, 1);
+    if (!found)
+        return false;
+    push_key(state, &least);
+    lua_pushvalue(state, -1);
+    lua_rawget(state, table);
+    return true;
+}
+
 /* ---- text without addresses ---- */
 
 static bool shows_address(lua_State *state, int at)

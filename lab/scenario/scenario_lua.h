@@ -42,6 +42,10 @@ struct scenario_lua *scenario_lua_of(lua_State *state);
 const char *scenario_lua_resume(struct scenario_lua *lua, lua_State *thread, int arguments, int *results, char *why,
                                 size_t why_size);
 
+/* lua_next in the order of pairs. Lua's own order differs from process to process, so whatever reads a script's table
+ * uses this one. Each call compares all keys, so the caller must stop at the first key that it does not know. */
+bool scenario_lua_next(lua_State *state, int table);
+
 /* Takes steps of the bound for work that is not counted otherwise; raises a Lua error when they run out. */
 void scenario_lua_spend(lua_State *state, uint64_t steps);
 

@@ -157,7 +157,7 @@ static int word_picture(lua_State *state)
 {
     luaL_checktype(state, 1, LUA_TTABLE);
     lua_settop(state, 1);
-    for (lua_pushnil(state); lua_next(state, 1) != 0; lua_pop(state, 1)) {
+    for (lua_pushnil(state); scenario_lua_next(state, 1); lua_pop(state, 1)) {
         if (lua_type(state, -2) != LUA_TSTRING)
             luaL_error(state, "picture takes names and values: picture { from = \"here\" }");
         take_entry(state, stage_of(state), lua_tostring(state, -2));

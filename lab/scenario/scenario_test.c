@@ -401,6 +401,17 @@ static void plans_are_checked(void **state)
 
 /* ---- determinism ---- */
 
+/* Lua's own order changes with its seed, and would name any of these words. */
+static void tables_are_read_in_the_order_of_their_keys(void **state)
+{
+    (void)state;
+#define WORDS "qj = 1, qc = 1, qh = 1, qa = 1, qf = 1, qb = 1, qi = 1, qd = 1, qg = 1, qe = 1"
+    comes_to(SCENARIO_ERROR, RAFT3 "picture { " WORDS " }", "'qa'");
+    comes_to(SCENARIO_ERROR, "group { protocol = 'raft', " WORDS " }", "'qa'");
+    comes_to(SCENARIO_ERROR, RAFT3 "plan { { 'crash', " WORDS " } }", "'qa'");
+#undef WORDS
+}
+
 static void the_same_script_is_the_same_run(void **state)
 {
     (void)state;
@@ -548,6 +559,7 @@ int main(void)
         cmocka_unit_test(errors_say_where),
         cmocka_unit_test(pictures_are_checked),
         cmocka_unit_test(plans_are_checked),
+        cmocka_unit_test(tables_are_read_in_the_order_of_their_keys),
         cmocka_unit_test(the_same_script_is_the_same_run),
         cmocka_unit_test(what_was_written_down_is_the_same_run),
         cmocka_unit_test(what_failed_fails_again),

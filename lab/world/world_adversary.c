@@ -255,7 +255,8 @@ static void mutate(struct process *process, uint64_t phase, uint32_t to, uint64_
         changed = mutate_field(type, body, size, &random, world->members, world->member_count, &adversary->script->seen,
                                is_wild(adversary));
     else if (size > 0 && random_chance(&random, 1, 4)) {
-        body[random_below(&random, size)] ^= (uint8_t)(1 + random_below(&random, 255)); /* of a checkpoint's piece */
+        uint8_t flipped = (uint8_t)(1 + random_below(&random, 255));
+        body[random_below(&random, size)] ^= flipped; /* of a checkpoint's piece */
         changed = true;
     }
     adversary->counters.mutated += changed;

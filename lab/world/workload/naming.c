@@ -33,12 +33,13 @@ static void write_resolution(const struct world *world, struct client *client, c
     static const char *const names[] = {"/m/x", "/m/x",   "/m/m/x", "/m/m/x", "x.m", "x.m.m",
                                         "m/x",  "/m/d/x", "/s/x",   "/m/s/x", "/m/m"};
     unsigned action = draw(client, 20);
+    bool mounts_directory = action >= 3 && action < 5 && draw(client, 8) == 0;
     if (action < 3)
         snprintf(text, WORKLOAD_TEXT_SIZE, "BIND /x %u.%llu", client->number,
                  (unsigned long long)++client->value_number);
     else if (action < 5)
         snprintf(text, WORKLOAD_TEXT_SIZE, "MOUNT /m %u%s", 1 + draw(client, world->node_count),
-                 draw(client, 8) == 0 ? " /d" : "");
+                 mounts_directory ? " /d" : "");
     else if (action < 8)
         snprintf(text, WORKLOAD_TEXT_SIZE, "%s", changes[draw(client, sizeof changes / sizeof *changes)]);
     else

@@ -117,9 +117,16 @@ static void crash(struct burst *burst, uint32_t node, int64_t duration_ns)
     world_do(burst->world, &item);
 }
 
+/* Half the time 0, and otherwise fewer than so many for each node. */
+static uint32_t none_or_some(struct burst *burst, uint64_t for_each)
+{
+    uint32_t some = below(burst, 2);
+    return some * below(burst, for_each * burst->world->node_count);
+}
+
 static void crash_some(struct burst *burst)
 {
-    for (uint32_t left = below(burst, 2) * below(burst, 4 * (uint64_t)burst->world->node_count); left > 0; left--) {
+    for (uint32_t left = none_or_some(burst, 4); left > 0; left--) {
         uint32_t node = any_node(burst);
         crash(burst, node, faults_log(burst->world, NS_PER_MS / 2, NS_PER_MS + burst->scale_ns / 4));
     }
@@ -127,7 +134,7 @@ static void crash_some(struct burst *burst)
 
 static void cut_some(struct burst *burst)
 {
-    for (uint32_t left = below(burst, 2) * below(burst, 2 * (uint64_t)burst->world->node_count); left > 0; left--) {
+    for (uint32_t left = none_or_some(burst, 2); left > 0; left--) {
         struct plan_item item = {.kind = PLAN_CUT_LINK, .node = any_node(burst)};
         item.other = any_node(burst);
         item.at_ns = below(burst, 2) == 0 ? burst->world->now_ns : draw_moment(burst);

@@ -19,6 +19,14 @@ static size_t own_size(const struct copies *self)
     return self->lesson->size - sizeof *self;
 }
 
+/* What a part says of the lesson's size. `struct copies` has pointers, so it counts with a fixed size: otherwise the
+ * part's digest would differ between machines. */
+static uint64_t stated_size(const struct copies *self)
+{
+    enum { COPIES_BYTES = 9520 };
+    return COPIES_BYTES + own_size(self);
+}
+
 static void fill(struct heap *heap, struct writes *writes, const void *list, uint32_t count)
 {
     bool room = array_reserve(heap, &writes->list, &writes->capacity, count);
@@ -51,7 +59,7 @@ static void write_part(struct copies *self)
 {
     const struct copies *twin = self->twin;
     struct part_head head = {
-        self->lesson->size,           self->place, self->lives, self->lost, twin->clock, twin->epoch,
+        stated_size(self),            self->place, self->lives, self->lost, twin->clock, twin->epoch,
         .key_count = twin->keys.count};
     size_t writes = twin->keys.count;
     memcpy(head.latest, twin->latest, sizeof head.latest);
@@ -98,7 +106,7 @@ bool copies_log_restore(struct copies *self, struct span part)
             return false;
         writes += head.have[place];
     }
-    if (head.lesson_size != self->lesson->size || head.place != self->place || head.key_count > COPIES_TABLE_MAX ||
+    if (head.lesson_size != stated_size(self) || head.place != self->place || head.key_count > COPIES_TABLE_MAX ||
         part.size != own_size(self) + writes * sizeof(struct write))
         return false;
     self->lives = head.lives;
