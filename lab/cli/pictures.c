@@ -15,7 +15,7 @@
 #include "trace/trace_store.h"
 
 /* Address space only: pages are taken as the trace grows. */
-#define PICTURES_HEAP_BYTES ((size_t)32 << 30)
+#define PICTURES_HEAP_BYTES HEAP_GIB(32)
 
 /* ---- options ---- */
 

@@ -19,7 +19,7 @@
 #include "lab/scenario/scenario.h"
 #include "lab/search/shrink.h"
 
-#define HEAP_BYTES ((size_t)4 << 30) /* of address space; what a plan needs of it is some MB */
+#define HEAP_BYTES HEAP_GIB(4) /* of address space; what a plan needs of it is some MB */
 
 static int failed(const char *what, const char *why)
 {

@@ -9,7 +9,7 @@
 #include "lab/cli/cli.h"
 #include "lab/search/run_history.h"
 
-static const size_t HEAP_BYTES = (size_t)64 << 30; /* address space */
+static const size_t HEAP_BYTES = HEAP_GIB(64); /* address space */
 
 static int complain(const struct sim_history *history, const char *why)
 {

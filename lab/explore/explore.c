@@ -9,7 +9,6 @@
 #include "lab/explore/explore_internal.h"
 #include "protocol/consensus/shared/lease.h"
 
-#define GIB ((size_t)1 << 30)
 
 static uint32_t timers_of(const struct protocol *protocol)
 {
@@ -105,7 +104,7 @@ static bool tables_open(struct explorer *x)
 static bool memory_open(struct explorer *x)
 {
     enum { UNITS = 1102 }; /* in all pools together; the tables take what these leave of a limited address space */
-    size_t unit = address_space_share(UNITS * GIB, 70) / UNITS & ~(size_t)7;
+    size_t unit = address_space_share(HEAP_GIB(UNITS), 70) / UNITS & ~(size_t)7;
     return pool_open(&x->nodes, 16 * unit) && pool_open(&x->images, 256 * unit) && pool_open(&x->messages, 8 * unit) &&
            pool_open(&x->records, 4 * unit) && pool_open(&x->bytes, 16 * unit) && pool_open(&x->hashes, 64 * unit) &&
            pool_open(&x->sent_pool, 16 * unit) && pool_open(&x->facts, 16 * unit) && pool_open(&x->ghosts, 8 * unit) &&

@@ -18,7 +18,7 @@
 #include "contract/runner.h"
 #include "lib/stations/world_schedule.h"
 
-static const size_t HEAP_RESERVE = (size_t)64 << 30;
+static const size_t HEAP_RESERVE = HEAP_GIB(64);
 
 enum { DUE_WAKE, DUE_PACKET, DUE_HELD }; /* the target is a node; a place in packet.to; a node that was paused */
 

@@ -74,9 +74,15 @@ static void limit_time(int seconds)
     setitimer(ITIMER_VIRTUAL, &timer, NULL);
 }
 
+/* A region need not be cleared, which saves time in a browser (lab/browser/memory.c). */
+#ifndef MAP_UNINITIALIZED
+#define MAP_UNINITIALIZED 0
+#endif
+
 static void *reserve(size_t size)
 {
-    void *region = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    int flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_UNINITIALIZED;
+    void *region = mmap(NULL, size, PROT_READ | PROT_WRITE, flags, -1, 0);
     return region == MAP_FAILED ? NULL : region;
 }
 

@@ -22,6 +22,7 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "base/address_space.h"
 #include "base/panic.h"
 #include "base/time.h"
 #include "lab/world/workload/workload.h"
@@ -36,6 +37,7 @@
 
 enum {
     WORLD_BYTES = 256 << 20, /* disks, history and everything on its way */
+    SMALL_WORLD_BYTES = 320 << 20, /* the same with all nodes, where address space is small */
     SERVICE_HEAP_BYTES = 16 << 20,
     APPEND_BYTES_MIN = 64,
     APPEND_DOUBLINGS = 12,
@@ -393,7 +395,8 @@ static void happen(struct world *world, const struct schedule_entry *entry)
         desk_answer_arrives(process_of(world, entry), (uint64_t)(uintptr_t)entry->object);
         break;
     case WORLD_ALARM:
-        world->options.alarm.rings(world->options.alarm.context, world, (uint64_t)(uintptr_t)entry->object);
+        world->options.alarm.rings(world->options.alarm.context, world,
+                                   (uint64_t)entry->target << 32 | (uintptr_t)entry->object);
         break;
     }
 }
@@ -465,16 +468,22 @@ void world_alarm(struct world *world, int64_t at_ns, uint64_t number)
         return;
     if (at_ns < world->now_ns)
         at_ns = world->now_ns;
-    schedule_push_ranked(&world->schedule, RANK_ITEM, at_ns, WORLD_ALARM, 0, (void *)(uintptr_t)number);
+    /* A pointer may hold only half of the number. */
+    schedule_push_ranked(&world->schedule, RANK_ITEM, at_ns, WORLD_ALARM, (uint32_t)(number >> 32),
+                         (void *)(uintptr_t)(uint32_t)number);
 }
 
 size_t world_region_size_min(const struct world_options *options)
 {
+    if (ADDRESS_SPACE_IS_SMALL)
+        return SMALL_WORLD_BYTES;
     size_t gateway = options->gateways > 0 ? process_region_size(options, options->node_count) : 0;
     return WORLD_BYTES + options->node_count * process_region_size(options, 0) + options->gateways * gateway;
 }
 
 size_t world_region_size(const struct world_options *options)
 {
+    if (ADDRESS_SPACE_IS_SMALL)
+        return SMALL_WORLD_BYTES;
     return world_region_size_min(options) + world_twins_max(options->node_count) * process_region_size(options, 0);
 }

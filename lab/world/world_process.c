@@ -8,6 +8,8 @@
  * its log write not begun, or in flight and so lost, kept or torn. */
 #include <string.h>
 
+#include "base/address_space.h"
+#include "base/compare.h"
 #include "base/error.h"
 #include "base/panic.h"
 #include "base/time.h"
@@ -285,6 +287,18 @@ static size_t region_size(const struct node_options *options)
     return (node_heap_size(&largest) + FRONT_BYTES + 4095) & ~(size_t)4095;
 }
 
+/* Where address space is small, the nodes and their twins share most of the world's. A node gets at least the room for
+ * its first core and its fronts. Its services' heaps then grow within the rest (base/heap_within.h). */
+static size_t small_region_size(const struct world *world, const struct node_options *options)
+{
+    size_t share = heap_size(world->heap) / 8 * 7 / (world->node_count + world_twins_max(world->node_count));
+    struct node_options least = *options;
+    least.working_bytes = 0;
+    least.groups_max = 0;
+    size_t service_bytes = options->groups[0].tuning.service_heap_bytes;
+    return (size_t)larger(share, region_size(&least) - service_bytes) & ~(size_t)4095;
+}
+
 size_t process_region_size(const struct world_options *options, uint32_t place)
 {
     struct world world = {
@@ -333,7 +347,8 @@ static void make(struct process *process, struct world *world, uint32_t place, s
     process->boot_pending = twin_of == NULL;
     if (twin_of == NULL)
         schedule_push(&world->schedule, first_boot_ns, WORLD_BOOT, place, NULL);
-    process->region_size = region_size(&process->options);
+    process->region_size =
+        ADDRESS_SPACE_IS_SMALL ? small_region_size(world, &process->options) : region_size(&process->options);
     uint8_t *block = heap_alloc(world->heap, process->region_size + 4096);
     invariant(block != NULL, "the world's region has room for its nodes");
     process->region = (void *)(((uintptr_t)block + 4095) & ~(uintptr_t)4095);

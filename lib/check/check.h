@@ -11,7 +11,7 @@
 /* Bounds where none are named. Steps of the search: a minute, and a gigabyte. Address space, not memory: pages are
  * taken as they are used. */
 enum { CHECK_WORK_USUAL = 20000000 };
-#define CHECK_MEMORY_USUAL ((size_t)64 << 30)
+#define CHECK_MEMORY_USUAL HEAP_GIB(64)
 
 enum check_checker {
     CHECK_OBJECT,

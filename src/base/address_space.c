@@ -8,6 +8,7 @@
 
 enum { MIB = 1 << 20 };
 
+#ifndef __wasm__ /* lab/browser/memory.c knows what is left there */
 /* 0 when it is not known. */
 static uint64_t mapped_bytes(void)
 {
@@ -28,6 +29,7 @@ uint64_t address_space_left(void)
     uint64_t mapped = mapped_bytes();
     return limit.rlim_cur > mapped ? limit.rlim_cur - mapped : 0;
 }
+#endif
 
 size_t address_space_share(size_t wanted, unsigned percent)
 {

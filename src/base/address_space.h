@@ -8,6 +8,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* With 32 bits, as in a browser, nothing can be reserved generously. A heap from the system then begins small and grows
+ * for as long as there is memory, and a simulated world has a fixed size, which its nodes share. */
+#define ADDRESS_SPACE_IS_SMALL (SIZE_MAX <= UINT32_MAX)
+
 /* The bytes that this process can still map under `ulimit -v`; UINT64_MAX when there is no limit. */
 uint64_t address_space_left(void);
 

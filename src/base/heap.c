@@ -213,7 +213,7 @@ static bool is_small(uint64_t size)
 /* The offset of a live block's word. */
 static inline uint64_t live_word(const struct heap *heap, const void *block)
 {
-    uint64_t offset = (uint64_t)((uintptr_t)block - (uintptr_t)heap) - WORD_SIZE;
+    uint64_t offset = (uint64_t)(uintptr_t)block - (uintptr_t)heap - WORD_SIZE;
     invariant(((offset >= heap->first && offset < heap->top) || heap->annexes != 0) &&
                   offset % HEAP_ALIGNMENT == WORD_SIZE,
               "a block lies in its heap");

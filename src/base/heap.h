@@ -16,7 +16,10 @@ struct heap;
 
 /* The smallest and the largest region that heap_init takes, in bytes (8 KiB and 64 TiB). */
 #define HEAP_REGION_SIZE_MIN ((size_t)8 << 10)
-#define HEAP_REGION_SIZE_MAX ((size_t)1 << 46)
+#define HEAP_REGION_SIZE_MAX HEAP_GIB(1 << 16)
+
+/* So many GiB as a size_t. Where that has 32 bits, as in a browser, they are at most two. */
+#define HEAP_GIB(count) ((size_t)(SIZE_MAX > UINT32_MAX || (count) < 2 ? (count) : 2) << 30)
 
 /* Every block starts at a multiple of this many bytes. */
 #define HEAP_ALIGNMENT 16

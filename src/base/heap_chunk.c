@@ -130,7 +130,7 @@ static uint64_t annex_add(struct heap *heap, uint64_t size)
     struct annex *annex = heap->source->map(heap, size + ANNEX_OVERHEAD, most);
     if (annex == NULL)
         return 0;
-    uint64_t at = (uint64_t)((uintptr_t)annex - (uintptr_t)heap);
+    uint64_t at = (uint64_t)(uintptr_t)annex - (uintptr_t)heap;
     if (((uintptr_t)annex > (uintptr_t)heap ? at + annex->size : -at) >= HEAP_ANNEX_DISTANCE_MAX) {
         heap->source->unmap(annex);
         return 0;

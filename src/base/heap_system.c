@@ -5,8 +5,10 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/address_space.h"
 #include "base/compare.h"
 #include "base/heap_chunk.h"
+#include "base/heap_growth.h"
 #include "base/panic.h"
 
 static const uint64_t STEP_MIN = UINT64_C(2) << 20, STEP_MAX = UINT64_C(256) << 20; /* a huge page, and many */
@@ -104,6 +106,8 @@ struct heap *heap_create_system(size_t reserve)
 {
     if (reserve < HEAP_REGION_SIZE_MIN || reserve > HEAP_REGION_SIZE_MAX)
         return NULL;
+    if (ADDRESS_SPACE_IS_SMALL)
+        reserve = (size_t)smaller(reserve, STEP_MIN);
     /* Without access it is address space and no promise of memory, which a system that keeps its promises would
      * refuse. */
     void *memory = mmap(NULL, reserve, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
@@ -124,6 +128,8 @@ struct heap *heap_create_system(size_t reserve)
     heap->ready = first;
     heap->source = &system_source;
     heap->idle_max = IDLE_MAX;
+    if (ADDRESS_SPACE_IS_SMALL)
+        heap_let_grow(heap, HEAP_REGION_SIZE_MAX);
     return heap;
 }
 

@@ -23,7 +23,7 @@
 #include "service/kv/transfer/transfer_settle.h"
 
 enum { NOBODY = DIRECTORY_CLIENT_NODE_MAX + 1, WINDOW = 16, PIECE_BYTES = 64 << 10, SEGMENT_BYTES = 1 << 20 };
-static const uint64_t DATA_SPACE = UINT64_C(3) << 40, WORKING_BYTES = UINT64_C(8) << 30, FIRST_REGION_BYTES = 2 << 20;
+static const uint64_t DATA_SPACE = UINT64_C(3) << 40, WORKING_BYTES = HEAP_GIB(8), FIRST_REGION_BYTES = 2 << 20;
 
 struct revival {
     struct member *member;

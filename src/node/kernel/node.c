@@ -29,7 +29,7 @@ void node_options_default(struct node_options *out)
         .request_timeout_ns = 2 * NS_PER_S,
         .window = 16384,
         .peer_output_bytes_max = UINT64_C(256) << 20,
-        .working_bytes = (size_t)8 << 30,
+        .working_bytes = HEAP_GIB(8),
         .group_spare_bytes = (size_t)1 << 30,
     };
 }

@@ -2,6 +2,7 @@
 #include "node/kernel/node_ahead.h"
 
 #include "base/heap_growth.h"
+#include "base/heap_within.h"
 #include "base/panic.h"
 #include "node/kernel/node_parts.h"
 #include "node/last_resort.h"
@@ -330,8 +331,7 @@ static struct ahead *ahead_make(const struct node *node)
         if (heap != NULL)
             heap_let_grow(heap, options->working_bytes);
     } else {
-        void *region = heap_alloc(node->heap, options->working_bytes);
-        heap = region != NULL ? heap_init(region, options->working_bytes) : NULL;
+        heap = heap_create_within(node->heap, options->working_bytes);
     }
     if (heap == NULL)
         return NULL;
@@ -347,7 +347,7 @@ static void ahead_free(struct node *node, uint32_t place)
     if (node->options->sparse_region_make != NULL)
         node->options->region_free(node->aheads[place]->heap);
     else
-        heap_free(node->heap, node->aheads[place]->heap);
+        heap_destroy_within(node->heap, node->aheads[place]->heap);
     node->aheads[place] = NULL;
 }
 

@@ -2,6 +2,7 @@
  * The sizes of the heaps of its protocol and its service are functions of the specification; they are touched lazily.
  */
 #include "base/heap_growth.h"
+#include "base/heap_within.h"
 #include "base/panic.h"
 #include "node/kernel/node_increment.h"
 #include "node/kernel/node_internal.h"
@@ -92,7 +93,7 @@ static struct heap *make_data_region(const struct member *member)
     const struct node_options *options = member->node->options;
     uint64_t most = member->spec->tuning.service_heap_bytes;
     if (options->region_make == NULL)
-        return make_heap(member->node->heap, most);
+        return heap_create_within(member->node->heap, most);
     if (options->regions_bytes_max != 0 && options->regions_bytes_max < most)
         most = options->regions_bytes_max;
     size_t size = first_region_size(member, most);
@@ -111,7 +112,7 @@ static void free_region(struct node *node, struct heap *region)
     if (node->options->region_make != NULL)
         node->options->region_free(region);
     else
-        heap_free(node->heap, region);
+        heap_destroy_within(node->heap, region);
 }
 
 /* Then its heap is a region of its own, which holds its effects too. */
