@@ -7,6 +7,10 @@ cmake_minimum_required(VERSION 3.25)
 project(lockstep VERSION 0.1.0 LANGUAGES C)
 
 find_package(PkgConfig REQUIRED)
+if(LOCKSTEP_BROWSER) # by cmake/browser_toolchain.cmake
+  include(cmake/browser.cmake)
+  return()
+endif()
 set(tests_default OFF)
 set(library_only_default ON)
 if(PROJECT_IS_TOP_LEVEL)

@@ -2,22 +2,19 @@
 #include "lab/cli/scenario_commands.h"
 
 #include <errno.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "lab/cli/cli.h"
+#include "lab/cli/scenario_process.h"
 
-extern char **environ;
-
-enum { WORDS_MAX = 32, LINE_SIZE = 1024 };
+enum { WORDS_MAX = SCENARIO_PROCESS_WORDS_MAX, LINE_SIZE = 1024 };
 enum { INPUT, OUTPUT, PLOT, FILE_COUNT };
 
 struct words {
     char text[LINE_SIZE];
-    char *argv[WORDS_MAX + 4]; /* the program, the words, --plot and its file, NULL */
+    char *argv[WORDS_MAX + 2]; /* the program, the words, NULL */
     int count;                 /* with the program */
 };
 
@@ -100,32 +97,15 @@ static char *contents(FILE *file)
     return NULL;
 }
 
-/* The exit status as a shell has it, or -1 with errno set. */
-static int spawn(char *const *argv, FILE *const *files)
+static int spawn(const struct words *words, FILE *const *files)
 {
-    posix_spawn_file_actions_t actions;
-    pid_t child;
-    int status;
-    posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_adddup2(&actions, fileno(files[INPUT]), STDIN_FILENO);
-    posix_spawn_file_actions_adddup2(&actions, fileno(files[OUTPUT]), STDOUT_FILENO);
-    posix_spawn_file_actions_adddup2(&actions, fileno(files[OUTPUT]), STDERR_FILENO);
-    errno = posix_spawn(&child, "/proc/self/exe", &actions, NULL, argv, environ);
-    bool started = errno == 0;
-    posix_spawn_file_actions_destroy(&actions);
-    if (!started || waitpid(child, &status, 0) != child)
-        return -1;
-    return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+    return scenario_process_run(words->argv, files[INPUT], files[OUTPUT], NULL);
 }
 
 /* With --plot. Returns the exit status as spawn does. */
-static int spawn_to_plot(struct scenario_commands *commands, struct words words, FILE *const *files)
+static int spawn_to_plot(struct scenario_commands *commands, const struct words *words, FILE *const *files)
 {
-    char option[] = "--plot", path[32];
-    snprintf(path, sizeof path, "/proc/self/fd/%d", fileno(files[PLOT]));
-    words.argv[words.count++] = option;
-    words.argv[words.count++] = path;
-    int status = spawn(words.argv, files);
+    int status = scenario_process_run(words->argv, files[INPUT], files[OUTPUT], files[PLOT]);
     char *plot = status >= 0 ? contents(files[PLOT]) : NULL;
     if (plot != NULL && plot[0] != '\0')
         commands->plot = plot;
@@ -141,10 +121,10 @@ static bool execute(struct scenario_commands *commands, const struct words *word
     bool plots = commands->plots && commands->plot == NULL && strcmp(words->argv[1], "measure") == 0;
     if (fputs(given->input, files[INPUT]) == EOF || fflush(files[INPUT]) != 0 || fseek(files[INPUT], 0, SEEK_SET) != 0)
         return false;
-    given->status = plots ? spawn_to_plot(commands, *words, files) : spawn(words->argv, files);
+    given->status = plots ? spawn_to_plot(commands, words, files) : spawn(words, files);
     if (plots && commands->plot == NULL && given->status > 0) { /* one that has nothing to draw refuses --plot */
         int output = fileno(files[OUTPUT]);
-        given->status = ftruncate(output, 0) == 0 && lseek(output, 0, SEEK_SET) == 0 ? spawn(words->argv, files) : -1;
+        given->status = ftruncate(output, 0) == 0 && lseek(output, 0, SEEK_SET) == 0 ? spawn(words, files) : -1;
     }
     given->output = given->status >= 0 ? contents(files[OUTPUT]) : NULL;
     return given->output != NULL;

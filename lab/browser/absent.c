@@ -1,0 +1,67 @@
+/* The entrances to what the module leaves out. A run that cannot do without ends there, and the page says why. */
+#include <stdio.h>
+
+#include "access/front_kind.h"
+#include "lab/browser/host.h"
+#include "lab/own/own_internal.h"
+#include "service/kv/script/script_machine.h"
+#include "tools/cli.h"
+#include "tools/installed.h"
+
+/* ---- DNS, which needs ldns ---- */
+
+static const char *check_dns(const char *const *values)
+{
+    (void)values;
+    host_lacks("the port for DNS");
+}
+
+const struct front_kind dns_front_kind = {
+    .name = "dns",
+    .options = {{.name = "dns-domain"}, {.name = "dns-user"}, {.name = "dns-max-age"}, {.name = "dns-negative-ttl"},
+                {.name = "dns-rate"}},
+    .check = check_dns};
+const struct front_client dns_front_client = {0};
+
+/* ---- clients' scripts, which need Lua 5.1 and addresses of 64 bits ---- */
+
+enum script_end script_machine_run(struct script_job *job)
+{
+    (void)job;
+    host_lacks("the scripts of EVAL and FCALL");
+}
+
+enum script_end script_machine_start(struct script_job *job, struct buffer *paused)
+{
+    (void)paused;
+    return script_machine_run(job);
+}
+
+enum script_end script_machine_resume(struct script_job *job, struct buffer *paused)
+{
+    (void)paused;
+    return script_machine_run(job);
+}
+
+/* ---- protocols in C ---- */
+
+bool own_c_load(struct own *own, const char *path)
+{
+    (void)own, (void)path;
+    host_lacks("a C compiler");
+}
+
+/* ---- the files that come with the program ---- */
+
+bool installed_find(enum installed_kind kind, const char *name, char out[INSTALLED_PATH_SIZE])
+{
+    (void)kind;
+    snprintf(out, INSTALLED_PATH_SIZE, "%s", name);
+    return false;
+}
+
+/* Only the journal of a campaign keeps it, and a page has none. */
+const char *cli_build(void)
+{
+    return "for browsers";
+}
