@@ -7,7 +7,7 @@ function drawMapPicture() {
   const height = size.height,
     lines = trace.lines.length,
     width = MAP_WIDTH - 16;
-  mapPicture = new OffscreenCanvas(MAP_WIDTH * devicePixelRatio, height * devicePixelRatio);
+  mapPicture = new OffscreenCanvas(MAP_WIDTH * devicePixelRatio, Math.max(1, height * devicePixelRatio));
   const brush = mapPicture.getContext("2d");
   brush.scale(devicePixelRatio, devicePixelRatio);
   brush.fillStyle = colours.panel;
