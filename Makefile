@@ -13,7 +13,7 @@ CTEST = ctest --preset dev --no-tests=error -j $(JOBS)
 
 .DELETE_ON_ERROR:
 .PHONY: all help setup-build setup-test setup-long setup-lint setup-bench setup-deb build release program up
-.PHONY: quick test test-long test-extra lint bench install deb clean
+.PHONY: setup-browser module site quick test test-long test-extra lint bench install deb clean
 
 all: build
 
@@ -27,6 +27,7 @@ help:
 	@echo 'make lint       check the format and the scripts of what has changed (ARGS=--fix formats)'
 	@echo 'make release    build build-release/lockstep, the optimised build (PROFILE=yes adds a profile, and takes far longer)'
 	@echo 'make bench      build the release with a profile, and run the benchmarks (ARGS=...)'
+	@echo 'make site       write the site of the lessons to build/site, with the laboratory in the browser (needs Emscripten)'
 	@echo 'make install    build the release and install it (PREFIX, DESTDIR; SITE=no leaves out the site of the lessons)'
 	@echo 'make deb        make Debian packages in build-deb (ARGS="--pack build-release" takes that build)'
 	@echo 'make clean      remove all build directories'
@@ -51,6 +52,9 @@ setup-bench:
 
 setup-deb:
 	@tools/setup build deb
+
+setup-browser:
+	@tools/setup browser
 
 build: setup-build
 	@cmake --preset plain >/dev/null
@@ -98,7 +102,17 @@ bench: PROFILE ?= yes
 bench: setup-bench release
 	@exec bench/run $(ARGS)
 
-install: release
+module: setup-browser
+	@cmake --preset browser >/dev/null
+	@cmake --build --preset browser
+
+site: build module
+	@build/lockstep lessons --html build/site --module build-browser/laboratory.js
+
+# The laboratory for browsers is installed only if it has been built before, and is then brought up to date.
+MODULE = $(wildcard build-browser/laboratory.js)
+install: release $(if $(MODULE),module)
+	@$(if $(MODULE),cp $(MODULE) build-release/,rm -f build-release/laboratory.js)
 	@DESTDIR='$(DESTDIR)' cmake --install build-release --prefix '$(PREFIX)'
 	@$(if $(filter no,$(SITE)),,DESTDIR='$(DESTDIR)' cmake --install build-release --prefix '$(PREFIX)' --component site)
 

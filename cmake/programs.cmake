@@ -56,13 +56,14 @@ lockstep_module(host_world DIR lab/world DEPENDS host_fronts host_embedded host_
 lockstep_module(host_light DIR lab/light DEPENDS host_world LIBRARIES m)
 lockstep_module(host_explore DIR lab/explore DEPENDS lessons check)
 lockstep_module(host_replay DIR lab/replay DEPENDS front registry)
-lockstep_module(lab DIR lab EXCEPT "^lab/(world|light|explore|replay|cli)/"
+lockstep_module(lab DIR lab EXCEPT "^lab/(world|light|explore|replay|cli|browser)/"
   DEPENDS admin trace host_replay host_world host_light host_explore LIBRARIES lockstep_lua54 m)
 file(GLOB_RECURSE exhibits CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/lessons/*_exhibit.c)
 target_sources(lockstep_lab PRIVATE ${exhibits})
 target_link_options(lockstep_lab INTERFACE LINKER:--undefined=exhibit_picture_of) # for src/trace, which comes later
 lockstep_module(lab_cli DIR lab/cli EXCEPT "^lab/cli/main\\.c$" DEPENDS lab tools)
 include(cmake/lessons.cmake)
+include(cmake/runner.cmake)
 
 add_executable(lockstep-lab lab/cli/main.c)
 target_link_libraries(lockstep-lab PRIVATE lockstep_lab_cli)

@@ -12,7 +12,7 @@
 #include "protocol/registry.h"
 
 struct arguments {
-    const char *site, *folder;
+    const char *site, *folder, *module;
     bool coverage;
     uint32_t path, step; /* from 1; 0: not given */
 };
@@ -144,7 +144,7 @@ static int answer(const struct lesson_index *found, const struct lesson_paths *p
     if (arguments.coverage)
         return print_coverage(found);
     if (arguments.site != NULL)
-        return lesson_site_write(found, paths, arguments.site);
+        return lesson_site_write(found, paths, arguments.module, arguments.site);
     if (arguments.path > 0)
         return follow_path(found, paths, arguments);
     print_found(found, name);
@@ -189,6 +189,8 @@ static const struct option options[] = {
     {"step", 0, OPTION_NUMBER, "N", AT(step), 1, PATH_STEPS_MAX, .help = "begin the path at that step"},
     {"folder", 0, OPTION_TEXT, "DIR", AT(folder), 1,
      .help = "take the scenarios of this folder (default: those that came with the program)"},
+    {"module", 0, OPTION_TEXT, "FILE", AT(module), 1,
+     .help = "with --html: the laboratory.js that gives the pages a Run button (default: the installed one, if any)"},
     {"coverage", 0, OPTION_ON, NULL, AT(coverage),
      .help = "count the lessons of each item of the course and of each protocol; fail if one has none"},
     {0}};

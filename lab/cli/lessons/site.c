@@ -12,6 +12,7 @@
 #include "lab/cli/lessons/course.h"
 #include "lab/cli/lessons/html.h"
 #include "lab/cli/lessons/recipes.h"
+#include "lab/cli/lessons/site_runner.h"
 #include "lab/cli/scenario_draw.h"
 
 enum { PATH_SIZE = PATH_MAX + NAME_MAX + 32 };
@@ -73,7 +74,7 @@ static void write_head(FILE *out, const char *title, const char *root)
     write_text(out,
                "<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n"
                "<meta name=\"viewport\" content=\"width=device-width\">\n"
-               "<meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'self' file:\">\n<title>",
+               "<meta http-equiv=\"Content-Security-Policy\" content=\"" LESSON_SITE_POLICY "\">\n<title>",
                title, "</title>\n");
     fprintf(out, "<link rel=\"stylesheet\" href=\"%slessons.css\">\n<script defer src=\"%slessons.js\"></script>\n",
             root, root);
@@ -83,6 +84,46 @@ static const char *chapter_title(const struct lesson *lesson)
 {
     const struct course_entry *chapter = course_find(course_chapters, span_string(lesson->chapter));
     return chapter->name != NULL ? chapter->title : lesson->chapter;
+}
+
+/* ---- running in the browser ---- */
+
+static bool save_text(const void *text, const char *folder, const char *name)
+{
+    struct lesson_text copy;
+    fputs(text, lesson_text_begin(&copy));
+    return save(&copy, folder, name);
+}
+
+static bool write_exercises(const char *folder)
+{
+    struct site_exercises exercises;
+    site_exercises_read(&exercises);
+    bool written = exercises.count == 0 || make_folder(folder, "exercises");
+    for (size_t i = 0; written && i < exercises.count; i++) {
+        char name[NAME_MAX + 32];
+        struct lesson_text page;
+        snprintf(name, sizeof name, "exercises/%s.html", exercises.list[i].name);
+        write_head(lesson_text_begin(&page), exercises.list[i].title, "../");
+        site_exercise_write_page(page.out, &exercises.list[i]);
+        written = save(&page, folder, name);
+    }
+    site_exercises_free(&exercises);
+    return written;
+}
+
+static bool write_runner(const struct lesson_index *index, const char *module_path, const char *folder)
+{
+    char *module;
+    if (!lesson_runner_read_module(module_path, &module))
+        return false;
+    bool written = save_text(runner_style, folder, "runner.css") &&
+                   save_text(module != NULL ? (const char *)runner_script : "", folder, "runner.js") &&
+                   (module == NULL || (save_text(module, folder, "laboratory.js") &&
+                                       save_text(runner_frame, folder, "traces/frame.html") &&
+                                       save_text(runner_frame_script, folder, "traces/frame.js")));
+    free(module);
+    return written && (!index->bundled || write_exercises(folder));
 }
 
 /* ---- a lesson's page ---- */
@@ -156,6 +197,7 @@ static void write_page(FILE *out, const struct lesson_index *index, const struct
         write_text(out, "<p class=\"wrong\">This lesson does not hold: ", drawn->report.sentence, "</p>\n");
     write_picture(out, lesson);
     write_traces(out, lesson, drawn);
+    lesson_runner_write(out, lesson, drawn->report.runs > 0);
     write_commands(out, "<h2>Run it</h2>\n<pre id=\"run\">", recipe_to_run(index, lesson));
     fprintf(out, "<details%s>", drawn->report.commands > 0 ? " open" : "");
     write_text(out, "<summary>What it prints</summary><pre>", printed, "</pre></details>\n");
@@ -251,6 +293,8 @@ static void write_index(FILE *out, const struct lesson_index *index, const struc
         write_text(out, "", item->title, "\n");
     }
     fputs("</ul></details>\n", out);
+    if (index->bundled)
+        site_exercises_write_list(out);
     for (const struct lesson *lesson = index->lessons; lesson < end; lesson++) {
         if (begins_chapter(index, lesson)) {
             write_text(out, "<section id=\"chapter-", lesson->chapter, "\">");
@@ -262,7 +306,8 @@ static void write_index(FILE *out, const struct lesson_index *index, const struc
     }
 }
 
-int lesson_site_write(const struct lesson_index *index, const struct lesson_paths *paths, const char *folder)
+int lesson_site_write(const struct lesson_index *index, const struct lesson_paths *paths, const char *module,
+                      const char *folder)
 {
     struct lesson_text text;
     size_t wrong = 0;
@@ -270,7 +315,8 @@ int lesson_site_write(const struct lesson_index *index, const struct lesson_path
         fprintf(stderr, "lockstep lessons: the path of --html may have %d bytes\n", PATH_MAX - NAME_MAX - 33);
         return CLI_FAILED;
     }
-    if (!make_folder(folder, "lessons") || !make_folder(folder, "traces") || !write_shared_files(folder))
+    if (!make_folder(folder, "lessons") || !make_folder(folder, "traces") || !write_shared_files(folder) ||
+        !write_runner(index, module, folder))
         return CLI_FAILED;
     for (size_t i = 0; i < index->count; i++)
         if (!write_lesson(index, &index->lessons[i], folder, &wrong))
