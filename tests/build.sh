@@ -2,6 +2,7 @@
 # test: long builds unsanitized timeout=2400 --preset plain
 # test: long builds unsanitized timeout=2400 --preset asan
 # test: long builds unsanitized timeout=2400 --preset fuzz
+# test: long builds unsanitized timeout=2400 --preset browser
 # test: extra builds unsanitized timeout=3600 --preset release
 # Makes one of the other builds that the long tests share, in $LOCKSTEP_BUILD/presets/NAME. A test asks for one with
 # `with=NAME` or `after=build_NAME`.
