@@ -42,6 +42,12 @@ if "$program" lessons raft-figure-8 --html "$sites/wrong" --module "$0" 2>"$site
     exit 1
 fi
 grep -q 'is not the laboratory.js' "$sites/refusal"
+# As `make install` leaves it, among the program's own files.
+mkdir -p "$sites/prefix/libexec/lockstep" "$sites/prefix/share/lockstep"
+cp "$LOCKSTEP_BUILD/lockstep-lab" "$sites/prefix/libexec/lockstep/"
+ln -s "$module" "$LOCKSTEP_SOURCE/scenarios" "$sites/prefix/share/lockstep/"
+"$sites/prefix/libexec/lockstep/lockstep-lab" lessons raft-figure-8 --html "$sites/installed"
+cmp "$module" "$sites/installed/laboratory.js"
 for browser in chromium firefox; do
     LOCKSTEP_BROWSER_MODULES="$work" node "$here/pages_test.mjs" $browser "$sites/with" "$sites/without" "$work"
 done

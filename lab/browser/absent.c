@@ -16,11 +16,13 @@ static const char *check_dns(const char *const *values)
     host_lacks("the port for DNS");
 }
 
-const struct front_kind dns_front_kind = {
-    .name = "dns",
-    .options = {{.name = "dns-domain"}, {.name = "dns-user"}, {.name = "dns-max-age"}, {.name = "dns-negative-ttl"},
-                {.name = "dns-rate"}},
-    .check = check_dns};
+const struct front_kind dns_front_kind = {.name = "dns",
+                                          .options = {{.name = "dns-domain"},
+                                                      {.name = "dns-user"},
+                                                      {.name = "dns-max-age"},
+                                                      {.name = "dns-negative-ttl"},
+                                                      {.name = "dns-rate"}},
+                                          .check = check_dns};
 const struct front_client dns_front_client = {0};
 
 /* ---- clients' scripts, which need Lua 5.1 and addresses of 64 bits ---- */

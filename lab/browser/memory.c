@@ -29,8 +29,8 @@ static size_t pages_for(size_t size)
 /* The first page of the lowest `wanted` unused ones in a row. They may reach beyond `end`, the page at the break. */
 static size_t find_pages(size_t wanted, size_t end)
 {
-    size_t first = 0;
-    for (size_t page = 0; page < end && page - first < wanted; page++)
+    size_t first = 1; /* the module's data begins in page 0 */
+    for (size_t page = first; page < end && page - first < wanted; page++)
         if (!unmapped[page])
             first = page + 1;
     return first;

@@ -9,7 +9,6 @@
 #include "lab/explore/explore_internal.h"
 #include "protocol/consensus/shared/lease.h"
 
-
 static uint32_t timers_of(const struct protocol *protocol)
 {
     uint32_t count = 0;

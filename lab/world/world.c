@@ -36,7 +36,7 @@
 #include "lab/world/world_state.h"
 
 enum {
-    WORLD_BYTES = 256 << 20, /* disks, history and everything on its way */
+    WORLD_BYTES = 256 << 20,       /* disks, history and everything on its way */
     SMALL_WORLD_BYTES = 320 << 20, /* the same with all nodes, where address space is small */
     SERVICE_HEAP_BYTES = 16 << 20,
     APPEND_BYTES_MIN = 64,

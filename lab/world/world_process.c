@@ -347,8 +347,8 @@ static void make(struct process *process, struct world *world, uint32_t place, s
     process->boot_pending = twin_of == NULL;
     if (twin_of == NULL)
         schedule_push(&world->schedule, first_boot_ns, WORLD_BOOT, place, NULL);
-    process->region_size =
-        ADDRESS_SPACE_IS_SMALL ? small_region_size(world, &process->options) : region_size(&process->options);
+    process->region_size = ADDRESS_SPACE_IS_SMALL ? small_region_size(world, &process->options)
+                                                  : region_size(&process->options);
     uint8_t *block = heap_alloc(world->heap, process->region_size + 4096);
     invariant(block != NULL, "the world's region has room for its nodes");
     process->region = (void *)(((uintptr_t)block + 4095) & ~(uintptr_t)4095);

@@ -31,7 +31,8 @@ static void give_back(void *taken)
 /* The heap doubles, as far as its bound allows. */
 static struct annex *annex_take(const struct heap *heap, uint64_t least, uint64_t most)
 {
-    uint64_t size = smaller(larger(least + ROUND_BYTES, heap->size + heap->annex_bytes), most) / ROUND_BYTES * ROUND_BYTES;
+    uint64_t size = smaller(larger(least + ROUND_BYTES, heap->size + heap->annex_bytes), most) / ROUND_BYTES *
+                    ROUND_BYTES;
     struct annex *annex = size >= least ? take(((const struct origin *)(const void *)heap - 1)->outer, size) : NULL;
     if (annex != NULL)
         annex->size = size;

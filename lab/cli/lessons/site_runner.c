@@ -65,11 +65,12 @@ static void write_file(FILE *out, const char *attributes, const char *name, cons
 
 static void end_section(FILE *out)
 {
-    fputs("<p class=\"absent\">This page has no Run button, because the site was written without the laboratory for "
-          "browsers, or because JavaScript is off. In the source of lockstep, <code>make site</code> writes a site that "
-          "has it.</p>\n</section>\n"
-          "<link rel=\"stylesheet\" href=\"../runner.css\">\n<script defer src=\"../runner.js\"></script>\n",
-          out);
+    fputs(
+        "<p class=\"absent\">This page has no Run button, because the site was written without the laboratory for "
+        "browsers, or because JavaScript is off. In the source of lockstep, <code>make site</code> writes a site that "
+        "has it.</p>\n</section>\n"
+        "<link rel=\"stylesheet\" href=\"../runner.css\">\n<script defer src=\"../runner.js\"></script>\n",
+        out);
 }
 
 /* A rule is switched off in every run of the script, so only a lesson with a single protocol offers all of its. */
@@ -167,9 +168,10 @@ void site_exercise_write_page(FILE *out, const struct site_exercise *exercise)
     const char *name = exercise->name;
     fputs("<nav class=\"above\"><a href=\"../index.html\">All lessons</a></nav>\n", out);
     write_text(out, "<h1>", exercise->title, "</h1>\n");
-    fputs("<p>The comment at the top of the protocol states the task. Fill in the places marked TODO, and run the "
-          "checks. The first line with NO says what is still wrong. When the checks agree, try random faults too.</p>\n",
-          out);
+    fputs(
+        "<p>The comment at the top of the protocol states the task. Fill in the places marked TODO, and run the "
+        "checks. The first line with NO says what is still wrong. When the checks agree, try random faults too.</p>\n",
+        out);
     write_text(out, "<section id=\"try\" data-seeded data-scenario=\"", name, ".lua\"");
     write_text(out, " data-protocol=\"", name, OWN_LUA_ENDING "\">\n");
     write_file(out, "", name, OWN_LUA_ENDING, exercise->protocol);

@@ -58,9 +58,13 @@ void copies_log_write(struct copies *self, const struct write *write)
 static void write_part(struct copies *self)
 {
     const struct copies *twin = self->twin;
-    struct part_head head = {
-        stated_size(self),            self->place, self->lives, self->lost, twin->clock, twin->epoch,
-        .key_count = twin->keys.count};
+    struct part_head head = {stated_size(self),
+                             self->place,
+                             self->lives,
+                             self->lost,
+                             twin->clock,
+                             twin->epoch,
+                             .key_count = twin->keys.count};
     size_t writes = twin->keys.count;
     memcpy(head.latest, twin->latest, sizeof head.latest);
     for (uint32_t place = 0; place < self->count; place++)
