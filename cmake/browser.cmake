@@ -5,7 +5,8 @@ set(LOCKSTEP_OPTIMISATION -Os CACHE STRING "of the module")
 set(CMAKE_C_STANDARD 17)
 set(CMAKE_C_EXTENSIONS OFF)
 # Emscripten's headers come first, so the machine supplies only those of the libraries.
-set(browser_options ${LOCKSTEP_OPTIMISATION} -ffp-contract=off -fvisibility=hidden -D_DEFAULT_SOURCE -idirafter/usr/include)
+set(browser_options ${LOCKSTEP_OPTIMISATION} -ffp-contract=off -fvisibility=hidden -D_DEFAULT_SOURCE
+  -idirafter/usr/include -ffile-prefix-map=${PROJECT_SOURCE_DIR}/=)
 add_compile_options(${browser_options} -Werror=shift-count-overflow -Werror=constant-conversion)
 include(cmake/module.cmake)
 include(cmake/browser_libraries.cmake)
