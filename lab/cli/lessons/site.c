@@ -114,11 +114,12 @@ static bool write_exercises(const char *folder)
 
 static bool write_runner(const struct lesson_index *index, const char *module_path, const char *folder)
 {
+    static const char idle[] = "// This site was written without laboratory.js, so its pages run nothing.\n";
     char *module;
     if (!lesson_runner_read_module(module_path, &module))
         return false;
     bool written = save_text(runner_style, folder, "runner.css") &&
-                   save_text(module != NULL ? (const char *)runner_script : "", folder, "runner.js") &&
+                   save_text(module != NULL ? (const char *)runner_script : idle, folder, "runner.js") &&
                    (module == NULL || (save_text(module, folder, "laboratory.js") &&
                                        save_text(runner_frame, folder, "traces/frame.html") &&
                                        save_text(runner_frame_script, folder, "traces/frame.js")));

@@ -5,7 +5,7 @@
  *     traces/frame.html, traces/frame.js    shows a trace that a page has made
  *     exercises/NAME.html                   an exercise
  *
- * The pages are the same with and without laboratory.js. Without it runner.js is empty, and they say how to get it. */
+ * The pages are the same with and without laboratory.js. Without it runner.js does nothing, and they say what to do. */
 #ifndef LOCKSTEP_CLI_LESSONS_SITE_RUNNER_H
 #define LOCKSTEP_CLI_LESSONS_SITE_RUNNER_H
 
