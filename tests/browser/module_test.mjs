@@ -53,7 +53,7 @@ const printedOn = (page) =>
 // A lesson may refuse to run only for a reason that its own text shows.
 const isExcused = (text, failure) =>
   (/fronts *= *"[^"]*dns/.test(text) && /needs the port for DNS/.test(failure)) ||
-  (/"(EVAL|FCALL)/.test(text) && /needs the scripts of EVAL/.test(failure));
+  (/"(EVAL|FCALL|SCRIPT LOAD)/.test(text) && /needs the scripts of EVAL/.test(failure));
 
 const lessons = stemsIn(`${source}/scenarios`, ".lua");
 for (const name of lessons) {
