@@ -14,7 +14,7 @@ CTEST = ctest --preset dev --no-tests=error -j $(JOBS)
 .DELETE_ON_ERROR:
 .PHONY: all help setup-build setup-test setup-long setup-lint setup-bench setup-deb build release program up
 .PHONY: quick test test-long test-extra lint bench install deb clean
-.PHONY: setup-site verify site
+.PHONY: setup-site setup-browser verify module site
 
 all: build
 
@@ -29,7 +29,7 @@ help:
 	@echo 'make release    build build-release/lockstep, the optimised build (PROFILE=yes adds a profile, and takes far longer)'
 	@echo 'make bench      build the release with a profile, and run the benchmarks (ARGS=...)'
 	@echo 'make verify     run campaigns, model checks and runs with a rule switched off (ARGS="--scale 20")'
-	@echo 'make site       write the manual and the lessons to build/site, as a site that needs no network'
+	@echo 'make site       write the manual and the lessons to build/site, as a site that needs no network (MkDocs, Emscripten)'
 	@echo 'make install    build the release and install it (PREFIX, DESTDIR; SITE=no leaves out the site of the lessons)'
 	@echo 'make deb        make Debian packages in build-deb (ARGS="--pack build-release" takes that build)'
 	@echo 'make clean      remove all build directories'
@@ -57,6 +57,9 @@ setup-site:
 
 setup-deb:
 	@tools/setup build deb
+
+setup-browser:
+	@tools/setup browser
 
 build: setup-build
 	@cmake --preset plain >/dev/null
@@ -109,11 +112,18 @@ verify: build-dev/build.ninja
 	@exec tools/verify $(ARGS)
 
 # MkDocs empties the folder, so the lessons come second.
-site: build setup-site
+site: build module setup-site
 	@mkdocs build
-	@build/lockstep lessons --html build/site/lessons
+	@build/lockstep lessons --html build/site/lessons --module build-browser/laboratory.js
 
-install: release
+module: setup-browser
+	@cmake --preset browser >/dev/null
+	@cmake --build --preset browser
+
+# The laboratory for browsers is installed only if it has been built before, and is then brought up to date.
+MODULE = $(wildcard build-browser/laboratory.js)
+install: release $(if $(MODULE),module)
+	@$(if $(MODULE),cp $(MODULE) build-release/,rm -f build-release/laboratory.js)
 	@DESTDIR='$(DESTDIR)' cmake --install build-release --prefix '$(PREFIX)'
 	@$(if $(filter no,$(SITE)),,DESTDIR='$(DESTDIR)' cmake --install build-release --prefix '$(PREFIX)' --component site)
 
