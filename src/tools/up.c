@@ -25,7 +25,7 @@
 
 enum {
     POLL_MS = 500,
-    GROUPS_A_POLL = 100, /* a node needs about a millisecond to tell of so many */
+    GROUPS_A_POLL = 50, /* a node needs about a millisecond to tell of so many */
     NODES_A_POLL = 10,
     READY_POLL_MS = 50,
     SETTLED_MS = 500,

@@ -150,8 +150,12 @@ static void waits(struct real_host *host, int64_t now_ns)
     char sentence[512];
     if (host->waits_told_ns == 0)
         host->waits_told_ns = now_ns - (INTERVAL_S - 1) * NS_PER_S;
-    if (now_ns - host->waits_told_ns < INTERVAL_S * NS_PER_S || !node_waits(host->node, sentence, sizeof sentence))
+    if (now_ns - host->waits_told_ns < INTERVAL_S * NS_PER_S)
         return;
+    if (!node_waits(host->node, sentence, sizeof sentence)) {
+        host->waits_told_ns = now_ns - (INTERVAL_S - 1) * NS_PER_S; /* asking visits all members */
+        return;
+    }
     host->waits_told_ns = now_ns;
     report(&host->report, REPORT_WARNING, "node %" PRIu32 " waits: %s", host->options.id, sentence);
 }

@@ -115,13 +115,16 @@ uint64_t member_log_excess(const struct member *member)
 static uint64_t log_excess(struct node *node)
 {
     uint64_t excess = 0;
-    if (node->checkpoints_open == 0 || wal_counters(node->wal)->segment_bytes <= node->options->log_bytes / 4 * 3)
+    if (node->checkpoints_open == 0)
         return 0;
+    bool is_long = wal_counters(node->wal)->segment_bytes > node->options->log_bytes / 4 * 3;
     for (struct member *member = node->awake; member != NULL; member = member->rest.next) {
         if (member->checkpointing.writer == NULL)
             continue;
-        member->checkpointing.lead_bytes = lead_bytes(member);
         look_at_versions(member);
+        if (!is_long && !member->checkpointing.is_cramped)
+            continue;
+        member->checkpointing.lead_bytes = lead_bytes(member);
         excess = larger(excess, member_log_excess(member));
     }
     return excess;

@@ -26,6 +26,8 @@ enum {
     REFUSED_MS = 1000,   /* until REST is said again */
     IDLE_AFTER_MS = 2000,
     IDLE_PATROL_MS = 750, /* less than the time that ticks_soon looks ahead */
+    IDLE_PATROL_MEMBERS = 256,
+    IDLE_DISK_ROUNDS = 4, /* one of so many asks for news of the log and the disk */
 };
 
 enum rest_word { WORD_REST, WORD_CANNOT, WORD_AWAKE };
@@ -293,17 +295,21 @@ bool node_is_idle(const struct node *node)
 
 static void patrol(struct node *node)
 {
-    uint32_t count = node->member_count, piece = count < PATROL_MEMBERS ? count : PATROL_MEMBERS;
     uint64_t heard = nodes_heard(node), activity = heard + activity_of(node->awake);
     if (activity != node->activity)
         node->active_ns = node->now_ns;
     node->activity = activity;
-    int64_t round_ms = node_is_idle(node) ? IDLE_PATROL_MS : PATROL_MS;
+    bool is_idle = node_is_idle(node);
+    uint32_t count = node->member_count, most = is_idle ? IDLE_PATROL_MEMBERS : PATROL_MEMBERS;
+    uint32_t piece = count < most ? count : most;
+    int64_t round_ms = is_idle ? IDLE_PATROL_MS : PATROL_MS;
     node->patrol_ns = node->now_ns + earlier_ns(round_ms * NS_PER_MS * piece / count, PATROL_MS * NS_PER_MS);
     for (uint32_t i = 0; i < piece; i++) {
+        bool looks_at_disk = !is_idle || node->patrolled / count % IDLE_DISK_ROUNDS == 0;
         struct member *member = node->members[node->patrolled++ % count];
-        member_close_unserved(member);
-        if (member->rest.state == REST_RESTS)
+        if (looks_at_disk)
+            member_close_unserved(member);
+        if (member->rest.state == REST_RESTS && looks_at_disk)
             member_step_stored(member);
         if (member->rest.state == REST_RESTS && (member->rest.heard == heard ? has_work(member) : !can_rest(member)))
             member_wake(member);

@@ -194,7 +194,6 @@ static void advance(struct kv *kv, const struct delivery *delivery)
 {
     kv->index = delivery->index;
     kv->typed = is_typed(delivery);
-    kv->leaves_runs = delivery->level == 0 || delivery->level >= LEVEL_RUNS;
     kv->tx.released = false;
     kv->tx.sweeps = kv->tx.busy && delivery->time_ns >= tx_next_sweep_ns(kv);
     if (delivery->time_ns > kv->now_ns) {
@@ -312,8 +311,10 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
     kv->voice = out->voice;
     kv_foresee_step(kv);
     kv->shard.serves_read = delivery->read;
-    if (!delivery->read)
+    if (!delivery->read) {
         advance(kv, delivery);
+        kv->leaves_runs = delivery->level == 0 || delivery->level >= LEVEL_RUNS;
+    }
     prepare_answers(kv, delivery->level, out);
     if (!kv_plain_execute(kv, delivery, out->reply))
         execute_any(kv, delivery, out->reply);

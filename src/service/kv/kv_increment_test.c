@@ -138,6 +138,9 @@ static void test_values_are_written_whole_below_the_level_of_runs(void **state)
     run_each(pair.t, "RPUSH large %0100d", 0, 1000);
     kv_test_base(pair.t, &pair.base);
     kv_test_run(pair.t, "RPUSH large new");
+    const struct news left = {
+        .kind = NEWS_LEFT, .index = pair.t->kv->index, .time_ns = pair.t->now_ns, .level = pair.t->level};
+    kv_service.hear(pair.t->kv, &left, &(struct service_out){0});
     assert_true(expect_same(&pair) > pair.base.size);
     assert_int_equal(unchanged_percent(&pair), 0);
 

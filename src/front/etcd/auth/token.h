@@ -12,7 +12,8 @@
  * As in etcd, each use of a token prolongs it, at the node where it is used. A node remembers that for so many tokens,
  * and forgets first those that have gained least.
  *
- * Below LEVEL_STEPS some nodes know only sealed tokens (token_sealed.h), so a login gets such a one. */
+ * Below LEVEL_STEPS some nodes know only sealed tokens (token_sealed.h), so a login gets such a one. It is not
+ * bound to the user's birth. */
 #ifndef LOCKSTEP_ETCD_AUTH_TOKEN_H
 #define LOCKSTEP_ETCD_AUTH_TOKEN_H
 

@@ -9,6 +9,7 @@
 #include "front/resp/settings/settings_internal.h"
 #include "front/resp/settings/settings_state.h"
 #include "front/resp/shards/all_shards.h"
+#include "node/node_balance.h"
 #include "node/node_members.h"
 
 static const int64_t AGAIN_NS = 200 * NS_PER_MS, PATIENCE_NS = 400 * NS_PER_MS, SWEEP_NS = 5 * NS_PER_S;
@@ -171,8 +172,7 @@ void cluster_settings_were_set(struct front *front)
 static bool choose_lacking(struct front *front, uint32_t group, struct shared_settings *out)
 {
     const struct shared_settings *known = &settings_of(front)->cluster_settings->known;
-    struct node_group_status status;
-    if (!node_group_status(front->node, group, &status) || status.member.orderer != node_id(front->node) ||
+    if (!node_hosts(front->node, group) || node_group_leader(front->node, group) != node_id(front->node) ||
         !read_here(front, group, out))
         return false;
     bool any = false;
