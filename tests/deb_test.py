@@ -158,7 +158,7 @@ def a_second_node_runs_beside_the_first(machine):
     machine.path("/etc/lockstep/b.conf").write_text(re.sub(r"10\.0\.0\.\d", "127.0.0.1", settings))
     machine.run("systemctl start lockstep; lockstep shard split --into 2; systemctl enable --now lockstep@b")
     assert machine.run("systemd-analyze verify --recursive-errors=no lockstep@b.service") == ""
-    machine.insist("lockstep shard status | grep -E '^ +2 +2 .* 8192 +east +up'")
+    machine.insist("lockstep shard status | grep -E '^ +2 +2 .* 12288 +east +up'")
     machine.run("systemctl restart lockstep@b; test -n \"$(ls /var/lib/lockstep-b)\"")
     assert machine.insist("redis-cli -e -p 7002 GET kept") == "yes"
     assert "cluster_enabled:0" in machine.run("redis-cli -p 7002 INFO cluster")

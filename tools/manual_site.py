@@ -6,7 +6,6 @@ search is a script, because a page that is opened from the file system may not f
 """
 
 import json
-import logging
 import os
 import posixpath
 import re
@@ -16,6 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from mkdocs.structure.files import File, Files
+from mkdocs.structure.nav import log as navigation_log
 
 SOURCE = Path(__file__).resolve().parent.parent
 BOOKS = {"Database": "docs/database.md", "Library": "docs/library/README.md",
@@ -61,7 +61,7 @@ def slug(heading: str, separator: str) -> str:
 
 def on_config(config: Any) -> None:
     # It would list the hundreds of pages under source/ as missing from the navigation.
-    logging.getLogger("mkdocs.structure.nav").setLevel(logging.WARNING)
+    navigation_log.setLevel("WARNING")
     config.nav = [{title: contents(front)} for title, front in BOOKS.items()]
     config.mdx_configs["toc"]["slugify"] = slug
 

@@ -191,7 +191,7 @@ static enum placement_kind kind_of(const struct directory_group *group, bool ten
 
 static void mark_splitting(const struct directory *directory, struct placement_cluster *cluster)
 {
-    for (uint32_t i = 0; i < directory->count; i++) {
+    for (uint32_t i = 0; directory->groups != NULL && i < directory->count; i++) {
         const struct directory_shard *heir = &directory->groups[i].shard;
         struct placement_group *parent = heir->standing == SHARD_RESERVED ? placement_group_of(cluster, heir->parent)
                                                                           : NULL;
