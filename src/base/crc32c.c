@@ -16,7 +16,7 @@
 __attribute__((target("sse4.2"))) static uint32_t of_short(uint32_t seed, const uint8_t *at, size_t size)
 {
     unsigned long long wide = ~seed;
-    for (const uint8_t *end = at + (size & ~(size_t)31); at != end; at += 32) {
+    for (size_t rounds = size / 32; rounds > 0; rounds--, at += 32) {
         wide = __builtin_ia32_crc32di(wide, load_u64(at));
         wide = __builtin_ia32_crc32di(wide, load_u64(at + 8));
         wide = __builtin_ia32_crc32di(wide, load_u64(at + 16));
