@@ -139,10 +139,12 @@ def check_descriptors(folder):
 
 
 def check_start_without_descriptors(folder):
-    """Whichever part finds no descriptor, the message says so."""
-    for limit in range(10, 17):
+    """A node either refuses to start and says why, or has enough descriptors to work."""
+    for limit in range(10, 27):
         with Server(folder, shell=f"ulimit -n {limit}") as server:
             assert server.process.wait(TIMEOUT_S) == 1 and "file descriptor" in server.said(), limit
+    with Server(folder, shell="ulimit -n 32").wait() as server:
+        assert "Too many open files" not in server.said(), server.said()
 
 
 def open_segments(server):

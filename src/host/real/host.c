@@ -520,6 +520,13 @@ static void blame_descriptors(char *why, size_t why_size)
 
 int real_host_create(struct real_host **out, const struct host_options *options, char *why, size_t why_size)
 {
+    /* With fewer, a node might start and then be unable to write its files, depending on the timing of its threads. */
+    enum { DESCRIPTORS_MIN = 24 };
+    if (process_lacks_descriptors(DESCRIPTORS_MIN)) {
+        snprintf(why, why_size, "a node needs at least %d free file descriptors to start; raise `ulimit -n`",
+                 DESCRIPTORS_MIN);
+        return ERROR_IO;
+    }
     struct real_host *host = calloc(1, sizeof *host);
     if (host == NULL || descriptor_init_loop(&host->loop) != 0) {
         free(host);
