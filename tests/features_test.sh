@@ -159,3 +159,7 @@ refuses "for raft and paxos" pbft --features all
 refuses "--nodes does not go with" raft --nodes 5 --features all
 refuses "cannot be judged" raft --features all --faults rot
 refuses "neither --shrink" raft --features all --shrink "$folder/small.lua"
+
+# The balancer begins a new instance of `default`, at which the checks across members end.
+mixed=transactions,shards,distance,scrub,consistency,waits,caches,deletions
+"$program" sim raft --features "$mixed" --seed 1008 >"$folder/instance" || fail "$(cat "$folder/instance")"

@@ -15,7 +15,7 @@ struct watch_list {
 };
 
 void watch_list_add(struct watch_list *list, struct world_watch watch);
-/* The watch that tells them all; the list must outlive it. */
+/* The watch that tells them all; the list must outlive it. Call it again after clearing one of the watches. */
 struct world_watch watch_list_all(struct watch_list *list);
 
 #endif

@@ -25,6 +25,7 @@ static const char *end_facts_with_instance(void *context, uint32_t place, const 
     const struct mix *mix = context;
     if (event->kind == EVENT_START && process_spec(&mix->world->processes[place])->instance > 0) {
         judges.watches.watches[1] = judges.watches.watches[2] = (struct world_watch){0};
+        (void)watch_list_all(&judges.watches);
         judges.facts = NULL;
     }
     return NULL;
