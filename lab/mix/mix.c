@@ -1,6 +1,7 @@
 /* One run of the mixed campaign (mix.h). */
 #include "lab/world/sites/shard_clients.h"
 #include "lab/mix/mix_judges.h"
+#include "lab/mix/mix_state.h"
 #include "service/directory/kv_groups.h"
 
 enum { GROUPS_MAX = 2 * MIX_SHARDS_MAX + 3, DISK_BYTES = 64 << 20, FIVE_FOUNDERS_ONE_IN = 4, AMNESIA_ONE_IN = 3 };
@@ -124,6 +125,7 @@ static void report_stall(struct world *world)
     char both[2 * sizeof run.unconverged + 32];
     bool has_two = run.unconverged[0] != '\0' && strcmp(run.unconverged, unsettled) != 0;
     snprintf(both, sizeof both, "%s; before that, %s", unsettled, run.unconverged);
+    mix_trace_state(world);
     world_violate_tagged(world, has_two ? both : unsettled);
 }
 
