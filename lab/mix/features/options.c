@@ -29,13 +29,13 @@ static struct {
     bool has_warned;
 } run;
 
-/* A cache would evict at the limit of a small machine. Below the newest level each node has its own maxmemory, at which
- * it refuses writes. */
+/* A cache would evict at the limit of a small machine, and at one that is lowered. Below the newest level each node has
+ * its own maxmemory, at which it refuses writes. */
 static void configure(struct mix *mix)
 {
     memset(&run, 0, sizeof run);
     bool is_small = mix_has(mix, FEATURE_memory) || mix_has(mix, FEATURE_reserves);
-    run.is_cache = !is_small && mix_setting(mix, FEATURE_options, 2) == 0;
+    run.is_cache = !is_small && !mix_has(mix, FEATURE_suspensions) && mix_setting(mix, FEATURE_options, 2) == 0;
     run.maxmemory = is_small ? 0 : OWN_MAXMEMORY;
     run.empties_disk = (mix->faults & WORLD_AMNESIA) != 0 && mix_setting(mix, FEATURE_options, 4) < 2;
     run.foreign_maxmemory = mix_has(mix, FEATURE_upgrade) ? 0 : FOREIGN_MAXMEMORY;
@@ -139,6 +139,14 @@ static void empty_a_disk(struct mix *mix)
     world_do(world, &item);
 }
 
+/* A simulated node has the world's front too. If the two gave it different limits in turn, it would propose grants
+ * without end. That front knows nothing of the cluster's settings, so it never gets a foreign limit. */
+static void share_maxmemory(const struct site *site)
+{
+    struct front *other = site->process->fronts[0].state;
+    other->options.memory_bytes_max = site->front->options.memory_bytes_max == run.maxmemory ? run.maxmemory : 0;
+}
+
 static void act(struct mix *mix)
 {
     empty_a_disk(mix);
@@ -148,6 +156,7 @@ static void act(struct mix *mix)
             continue;
         if (run.machines[place].boots != site->process->boots)
             equip(&run.machines[place], site);
+        share_maxmemory(site);
         look_at(mix->world, site);
     }
 }
