@@ -177,10 +177,11 @@ static struct process *draw_host(struct world *world, enum user user, uint32_t *
 }
 
 /* Distant nodes commit about one large item in a round trip. More would only wait, and keep all else waiting. */
-static bool is_swamped(const struct world *world, const struct node *node, uint32_t group)
+static bool is_swamped(const struct world *world, enum user user, const struct node *node, uint32_t group)
 {
     struct node_group_status status;
-    return world->healed && node_group_status(node, group, &status) && status.pending_updates >= PENDING_MAX;
+    uint32_t most = user == run.filler ? PENDING_MAX : 1; /* the others repeat one item until it is there */
+    return world->healed && node_group_status(node, group, &status) && status.pending_updates >= most;
 }
 
 static void use(struct world *world, enum user user)
@@ -196,7 +197,7 @@ static void use(struct world *world, enum user user)
     run.items[user] = items > run.items[user] ? items : run.items[user];
     if (shares.refuses)
         note_refusal(world, user);
-    if (!is_swamped(world, process->node, group))
+    if (!is_swamped(world, user, process->node, group))
         (user == NAMES ? write_names : write_broker)(world, process->node, group);
 }
 
