@@ -450,6 +450,20 @@ static void settle(struct kv_test *test, uint32_t first_slot, uint32_t end_slot,
         &(struct kv_shard){.group = 1, .first_slot = first_slot, .end_slot = end_slot, .generation = generation});
 }
 
+/* As in a recovery just after the first transfer out of `default` has begun. */
+static void test_default_keeps_its_keys_when_it_gets_all_slots_back(void **state)
+{
+    (void)state;
+    struct kv_test *test = start_default();
+    expect(test, "SET a 1", "+OK|");
+    kv_shard_assign(test->kv, 0, 0, SLOT_COUNT - 1);
+    shed(test);
+    kv_shard_settle(test->kv, &(struct kv_shard){.end_slot = SLOT_COUNT, .generation = 10});
+    shed(test);
+    expect(test, "GET a", "$1|1|");
+    kv_test_free(test);
+}
+
 static void test_slots_that_come_back_have_their_keys_only_before_the_heir_is_confirmed(void **state)
 {
     (void)state;
@@ -531,6 +545,7 @@ int main(void)
         cmocka_unit_test(test_tokens_go_on_rising),
         cmocka_unit_test(test_time_does_not_go_back),
         cmocka_unit_test(test_a_watch_from_before_fails_its_exec),
+        cmocka_unit_test(test_default_keeps_its_keys_when_it_gets_all_slots_back),
         cmocka_unit_test(test_slots_that_come_back_have_their_keys_only_before_the_heir_is_confirmed),
         cmocka_unit_test(test_only_the_same_recovery_finds_the_keys_that_it_has_hidden),
         cmocka_unit_test(test_a_script_that_strays_is_undone),

@@ -58,7 +58,9 @@ void kv_shard_settle(struct kv *kv, const struct kv_shard *wanted)
     shard->transfer = (struct kv_transfer){.number = wanted->transfer.number, .founded = true};
     transfer_set_prefix(kv, &wanted->prefix);
     take_claims(kv, &wanted->claims);
-    if (!has_same_keys(shard, &before) || before.transfer.role != TRANSFER_ENDED) {
+    if (!shard->has_range) {
+        shard->sheds = false; /* it owns all keys, though its range looks empty */
+    } else if (!has_same_keys(shard, &before) || before.transfer.role != TRANSFER_ENDED) {
         shard->sheds = true;
         kv_shard_shed_anew(kv);
     }
