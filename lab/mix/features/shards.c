@@ -58,17 +58,17 @@ static void act(struct mix *mix)
     const struct directory *directory = node_directory(process->node);
     uint32_t setting = mix_setting(mix, FEATURE_shards, 16);
     const char *prefix = prefixes_of_tasks[setting / 4];
+    bool has_large_values = mix_has(mix, FEATURE_suspensions) || mix_has(mix, FEATURE_reserves);
     bool is_beginning = directory_may_own_slots(directory, 0);
     if (!node_has_transfers(process->node) || (setting % 4 == 0 && directory->latest_transfer == 0))
         split(process->node);
     else if (mix_is_due(is_beginning ? 150 : 300))
-        reshape(
-            process->node,
-            &(struct reshaping){.shards_max = MIX_SHARDS_MAX,
-                                .prefixes = {prefix, prefix},
-                                .larger_slices = mix_has(mix, FEATURE_distance) && mix_has(mix, FEATURE_suspensions),
-                                .merges = is_beginning && draw(2) == 0}, /* so `default` is soon empty */
-            MIX_UNHEARD);
+        reshape(process->node,
+                &(struct reshaping){.shards_max = MIX_SHARDS_MAX,
+                                    .prefixes = {prefix, prefix},
+                                    .larger_slices = mix_has(mix, FEATURE_distance) && has_large_values,
+                                    .merges = is_beginning && draw(2) == 0}, /* so `default` is soon empty */
+                MIX_UNHEARD);
 }
 
 static bool has_occurred(const struct mix *mix)
