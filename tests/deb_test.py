@@ -205,7 +205,7 @@ def the_database_alone(packages):
 def library(packages):
     with machine_with(packages, 5) as machine:
         machine.run("dpkg --install liblockstep0_*.deb liblockstep-dev_*.deb")
-        of_program = "systemd|jansson|nghttp2|protobuf|ldns|llhttp"
+        of_program = "systemd|jansson|nghttp2|protobuf|ldns|llhttp|zstd"
         assert not re.search(of_program, machine.run("dpkg-query -W -f '${Depends}' liblockstep0"))
         machine.path("CMakeLists.txt").write_text(PROJECT)
         machine.run(f"""man -w 3 $(nm -D --defined-only --just-symbols /usr/lib/*/liblockstep*.so)

@@ -5,6 +5,7 @@
 #include "tools/backup/pieces/watched.h"
 #include "tools/backup/backup_check.h"
 #include "tools/backup/backup_time.h"
+#include "tools/backup/store/store.h"
 #include "tools/cli.h"
 
 enum verb { SAVE, CHECK, REPAIR, KEY };
@@ -47,6 +48,8 @@ static int backup(int argc, char **argv)
     refuse_misfits(&wish, verb, (uint32_t)count - 1);
     if (verb == KEY && strcmp(argv[2], "-") == 0)
         subcommand_refuse(&cli_backup, "`key` writes to a new file, not to standard output");
+    if ((verb == KEY || verb == REPAIR) && store_is_named(argv[2]))
+        subcommand_refuse(&cli_backup, "`%s` takes files, and no remote of rclone", argv[1]);
     moving_begin_small("backup");
     if (verb == KEY) {
         secret_write_key(argv[2]);
@@ -55,13 +58,14 @@ static int backup(int argc, char **argv)
         return CLI_OK;
     }
     wish.paths = backup_paths_of(argv + 2, count - 1, verb == SAVE ? NULL : &wish.secret);
+    wish.paths.medium->waiting.patience_ns = wish.remote.patience_ns;
     struct piece_disks disks = {0};
     wish.form.disks = wish.follow && wish.form.m > 0 ? &disks : NULL;
     uint32_t spare_count = wish.form.disks != NULL ? wish.form.m : 0;
     watched_begin(spare_count);
     struct series *series = series_open(&wish.paths, verb != SAVE, spare_count);
     if (series == NULL && wish.new_file_ns > 0)
-        moving_fail("%s is no directory; --new-file-every needs one, in which it names the files", argv[2]);
+        moving_fail("%s is no directory; --new-file-every needs one, in which it names the files", wish.paths.list[0]);
     secret_read(&wish.secret);
     if (verb == SAVE) {
         backup_save(&wish, series);
@@ -92,7 +96,7 @@ static const char *pieces_take(void *field, const struct option *option, const c
 #define AT(field) OPTION_AT(struct backup_wish, field)
 
 static const struct option options[] = {
-    {"follow", 0, OPTION_ON, NULL, AT(follow), .help = "go on saving once a second, until Ctrl-C"},
+    {"follow", 0, OPTION_ON, NULL, AT(follow), .help = "go on saving once a second, or every 3 s to object storage, until Ctrl-C"},
     {"hold", 0, OPTION_TIME, "TIME", AT(hold_ns), NS_PER_MS, MARKER_HOLD_MS_MAX * NS_PER_MS,
      .help = "how long writes may be delayed to get a restore point across several groups, at most 1s"},
     {"allow-partial", 0, OPTION_ON, NULL, AT(allows_partial),
@@ -120,4 +124,5 @@ const struct subcommand cli_backup = {
              "  repair   computes the lost and damaged pieces of a backup from the others; it needs no key\n"
              "  key      writes a new key for --key-file to FILE\n"
              "  restore  does the same as `lockstep restore`, which is the usual way\n"
-             "Several FILEs are the pieces of one backup. A directory in place of each holds a series of backups."};
+             "Several FILEs are the pieces of one backup. A directory in place of each holds a series of backups.\n"
+             "So does rclone:REMOTE:PATH, which is a place in object storage that the program rclone reaches."};

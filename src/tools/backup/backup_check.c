@@ -4,7 +4,9 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <jansson.h>
+#include <signal.h>
 #include <stdlib.h>
+#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -203,19 +205,28 @@ int backup_each(const struct backup_wish *wish, const struct series *series,
                 int (*verb)(const struct backup_wish *wish, const struct backup_paths *paths))
 {
     struct backup_paths paths = {0};
-    uint32_t failed = 0;
+    uint32_t failed = 0, left_out = 0;
     for (uint32_t place = 0; place < series->count; place++) {
         int status;
         series_paths(series, series->times[place], &paths);
+        if (paths.medium->is_unfinished != NULL && paths.medium->is_unfinished(&paths)) {
+            moving_warn("%s has no complete save, and is left out", paths.list[0]);
+            left_out++;
+            continue;
+        }
         pid_t child = fork();
-        if (child == 0)
+        if (child == 0) {
+            (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* or it would outlast a signal to the command */
             return verb(wish, &paths);
+        }
         if (child < 0 || waitpid(child, &status, 0) < 0)
             moving_fail("cannot run a process for %s: %s", paths.list[0], strerror(errno));
         if (WIFSIGNALED(status))
             moving_warn("the process for %s has ended: %s", paths.list[0], strsignal(WTERMSIG(status)));
         failed += status != 0;
     }
+    if (left_out == series->count)
+        moving_fail("%s has no complete save, so nothing can be restored from it", series->directories.list[0]);
     if (failed > 0)
         moving_fail("that has failed for %" PRIu32 " of the %" PRIu32 " backups in %s", failed, series->count,
                     series->directories.list[0]);

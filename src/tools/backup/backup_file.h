@@ -26,14 +26,18 @@ struct backup_reader {
     char damage[200]; /* what follows the name in a sentence */
 };
 
-/* "-" is standard input. It warns of each file that is not a whole piece. False: it ends, or is damaged, before its
- * first save is complete. */
+/* False: it ends, or is damaged, before its first save is complete. */
 bool backup_try_read(struct backup_reader *out, const struct backup_paths *paths, const struct secret *secret);
 /* The same, but there is at least one chapter. */
 void backup_read(struct backup_reader *out, const struct backup_paths *paths, const struct secret *secret);
 /* Fails if it is damaged. The message suggests restoring to `last_ns`, unless that is 0. */
 void backup_refuse_damage(const struct backup_reader *reader, int64_t last_ns);
 void backup_read_end(struct backup_reader *reader);
+
+/* For media (medium.h). "-" is standard input. It warns of each file that is not a whole piece. */
+void backup_read_files(struct backup_reader *out, const struct backup_paths *paths, const struct secret *secret);
+/* Takes over the pieces. */
+void backup_read_pieces(struct backup_reader *out, struct pieces *pieces, const struct secret *secret);
 
 /* For writers, which have opened it themselves and keep it. */
 void backup_scan_plain(struct backup_reader *out, int file, const char *name);
@@ -51,9 +55,23 @@ struct backup_form {
     struct piece_disks *disks; /* NULL: all pieces are needed; else up to m may be lost while it is written */
 };
 
+struct backup_writer;
+
+/* Takes what a writer has packed into a temporary stream to where it is kept. */
+struct backup_carrier {
+    /* After each record. */
+    void (*carry)(struct backup_writer *writer);
+    /* After a SAVED and its mark. It returns when that save is durable. */
+    void (*commit)(struct backup_writer *writer);
+    /* Goes back to the last commit. */
+    void (*abandon)(struct backup_writer *writer);
+    void (*end)(struct backup_writer *writer);
+};
+
 struct backup_writer {
     const char *name;
-    struct packed *packed; /* NULL: it is plain, in `file` */
+    const struct backup_carrier *carrier; /* NULL: it writes to the backup's own files */
+    struct packed *packed;                /* NULL: it is plain, in `file` */
     int file;
     bool stream;
     struct archive_place place, saved;
@@ -62,11 +80,10 @@ struct backup_writer {
     size_t cached;    /* for durable_write_behind */
 };
 
-/* Goes on behind the last SAVED. "-" is standard output; what is printed from then on goes to standard error. What
- * exists must have that form. If it is not whole, that is a failure, or with `may_decline` a warning and false. */
+/* These two are `append` and `require_form` of medium.h, for files. "-" is standard output; what is printed from then
+ * on goes to standard error. */
 bool backup_append(struct backup_writer *out, const struct backup_paths *paths, const struct backup_form *form,
                    bool may_decline);
-/* Fails if that backup has another form or secret. False: its files do not tell. */
 bool backup_require_form(const struct backup_paths *paths, const struct backup_form *form);
 void backup_write(struct backup_writer *writer, enum archive_kind kind, uint32_t group, struct span body);
 /* Makes all durable, reads it back, and lets it count. */

@@ -9,6 +9,7 @@
 #include "protocol/registry.h"
 #include "tools/backup/backup_file.h"
 #include "tools/backup/backup_time.h"
+#include "tools/backup/medium.h"
 
 enum { BLOCK_SIZE = 64 << 10, RELEASE_STEP = 4 << 20, MAGIC_SIZE = sizeof ARCHIVE_MAGIC - 1 };
 
@@ -205,7 +206,7 @@ static int open_one(const char **name)
     return fstat(file, &status) == 0 && S_ISREG(status.st_mode) ? file : spooled(file, *name);
 }
 
-static void read_packed(struct backup_reader *out, struct pieces *pieces, const struct secret *secret)
+void backup_read_pieces(struct backup_reader *out, struct pieces *pieces, const struct secret *secret)
 {
     if (pieces->label.k == 0) {
         backup_refuse_foreign(pieces, true);
@@ -218,16 +219,21 @@ static void read_packed(struct backup_reader *out, struct pieces *pieces, const 
     backup_scan_packed(out, packed);
 }
 
-bool backup_try_read(struct backup_reader *out, const struct backup_paths *paths, const struct secret *secret)
+void backup_read_files(struct backup_reader *out, const struct backup_paths *paths, const struct secret *secret)
 {
     struct backup_paths named = *paths;
     int file = named.count == 1 ? open_one(&named.list[0]) : -1;
     if (file < 0 || secret->kind != SECRET_NONE || backup_is_packed(file)) {
-        read_packed(out, pieces_open(&named, O_RDONLY, file), secret);
+        backup_read_pieces(out, pieces_open(&named, O_RDONLY, file), secret);
     } else {
         backup_scan_plain(out, file, named.list[0]);
         close(file);
     }
+}
+
+bool backup_try_read(struct backup_reader *out, const struct backup_paths *paths, const struct secret *secret)
+{
+    paths->medium->read(out, paths, secret);
     return out->chapter_count > 0;
 }
 

@@ -20,7 +20,7 @@
 #include "tools/backup/series.h"
 #include "tools/backup/window.h"
 
-enum { AGAIN_MS = 25, FOLLOW_MS = 1000, KEEP_S = 1, POINTLESS_SAVES = 5 };
+enum { AGAIN_MS = 25, KEEP_S = 1, POINTLESS_SAVES = 5 };
 
 /* A window that takes this long is slow. That of a log is one answer, and twice as much must not time out. */
 enum { STATE_WINDOW_S = 2, LOG_WINDOW_S = 1 };
@@ -29,6 +29,8 @@ enum { BEHIND_MS = 250 }; /* a log that takes longer to copy gets the widest win
 enum { TELL_S = 10 }; /* how often a backup that follows tells the nodes, each of which then writes a file */
 
 enum { WHOLE_WAIT_S = 2 }; /* for a whole point where a partial one will do, in case a shard only elects a leader */
+
+enum { HELD_UP_S = 10 }; /* a medium that takes so long for one request holds a follower up */
 
 enum { PROPOSALS_MAX = 64 }; /* as many rounds as an offer tells of */
 
@@ -47,6 +49,7 @@ struct saving {
     struct saving *former;     /* which this one takes over from, or NULL */
     struct donors *donors;
     struct offers offers;
+    const struct offer *copied; /* whose checkpoint is being copied, or NULL */
     struct backup_writer writer;
     uint64_t size_before;
     uint64_t compared;   /* donors.connections, when the archive's end was last compared with the cluster */
@@ -61,6 +64,7 @@ struct saving {
     int64_t reached_ns;  /* after an exact save: the time up to which it can be restored */
     uint64_t partial_ns; /* since when this save has waited although there was a partial point; 0: it has not */
     bool takes_partial;  /* it waits no longer */
+    bool is_stale;       /* its medium has held this pass up, so the nodes must not take it for a recent backup */
     uint32_t lack_count; /* of the last save */
     struct lacked_shard lacks[DIRECTORY_GROUPS_MAX];
     struct proposal proposals[PROPOSALS_MAX];
@@ -89,6 +93,31 @@ static void keep_streams(struct saving *saving)
     if (saving->former != NULL)
         save(saving->former, false);
     saving->kept_ns = uv_hrtime();
+}
+
+/* A node keeps a checkpoint that it has replaced only while somebody reads it. */
+static void keep_checkpoint(struct saving *saving)
+{
+    struct resp_value pieces[BACKUP_PIECES_MAX];
+    const struct archive_group *group = saving->copied != NULL ? archived(saving, saving->copied) : NULL;
+    if (group != NULL && group->state_have < group->state_size &&
+        donors_fetch_pieces(saving->donors, saving->copied, group->state_size - 1, 0, 1, pieces) > 0)
+        resp_value_free(pieces);
+}
+
+/* While the medium keeps a save waiting, the nodes keep what that save will need next. */
+static void wait_for_medium(void *newest, int64_t waited_ns)
+{
+    bool held_up = waited_ns >= HELD_UP_S * NS_PER_S;
+    for (struct saving *saving = newest; saving != NULL; saving = saving->former) {
+        if (interrupted && held_up)
+            moving_fail("it was asked to end, and %s does not take the last save", saving->wish->paths.list[0]);
+        donors_keep(saving->donors, saving->offers.list, saving->offers.count, &saving->writer.place);
+        keep_checkpoint(saving);
+        saving->is_stale |= held_up && saving->wish->follow;
+        if (held_up)
+            saving->failing_ns = 0;
+    }
 }
 
 /* The time since then was spent on work, and does not count as failing. */
@@ -425,7 +454,7 @@ static bool open_in_series(struct saving *saving, int64_t begun_ns, bool may_dec
 {
     saving->begun_ns = begun_ns;
     series_paths(saving->series, begun_ns, &saving->paths);
-    return backup_append(&saving->writer, &saving->paths, &saving->wish->form, may_decline);
+    return saving->paths.medium->append(&saving->writer, &saving->paths, &saving->wish->form, may_decline);
 }
 
 /* Adds to the newest file, unless a new one is due or that one is not whole. While a shard is down none is due, since
@@ -435,7 +464,7 @@ static void open_series(struct saving *saving)
     struct series *series = saving->series;
     const struct offer *first = saving->offers.list;
     if (saving->former == NULL)
-        series_take(series, first->origin.cluster, &saving->wish->form);
+        series->directories.medium->take(series, first->origin.cluster, &saving->wish->form);
     bool lacks_shard = absent_group(&saving->offers) != NULL || unreached_group(&saving->offers) != NULL;
     int64_t newest_ns = series->count > 0 ? series->times[series->count - 1] : 0;
     if (newest_ns > 0 && saving->former == NULL && (lacks_shard || !is_due(saving, newest_ns))) {
@@ -452,7 +481,7 @@ static void open_archive(struct saving *saving)
     if (saving->series != NULL)
         open_series(saving);
     else
-        (void)backup_append(&saving->writer, &saving->wish->paths, &saving->wish->form, false);
+        (void)saving->wish->paths.medium->append(&saving->writer, &saving->wish->paths, &saving->wish->form, false);
     saving->size_before = backup_size(&saving->writer);
     for (uint32_t i = 0; i < directory->count; i++) {
         const struct directory_group *group = &directory->groups[i];
@@ -478,7 +507,10 @@ static bool prepare(struct saving *saving)
         if (known && saving->compared != saving->donors->connections && has_gone_back(saving, offer))
             return begin_anew(saving, offer, "has gone back, and lacks what the backup has");
         uint64_t began_ns = uv_hrtime();
-        if (!known && !copy_state(saving, offer))
+        saving->copied = offer;
+        bool has_state = known || copy_state(saving, offer);
+        saving->copied = NULL;
+        if (!has_state)
             return false;
         spare_patience(saving, began_ns);
         complete = complete && known;
@@ -492,6 +524,7 @@ static bool prepare(struct saving *saving)
 static bool pass(struct saving *saving, bool exact)
 {
     struct offers *offers = &saving->offers;
+    saving->is_stale = false;
     if (!donors_look(saving->donors, exact, offers) || !prepare(saving))
         return false;
     bool timed = offers->count > 1 && offers->list[0].lacks_markers;
@@ -512,7 +545,8 @@ static bool pass(struct saving *saving, bool exact)
     backup_commit(&saving->writer, timed ? saving->cut_ns : now_ns);
     saving->reached_ns = marked && !ends_with_round ? end_of_common_round(saving) : saving->writer.saved.saved_ns;
     note_lacks(saving);
-    if (saving->lack_count == 0 && (exact || (saving->pointless == 0 && uv_hrtime() >= saving->tell_ns))) {
+    if (saving->lack_count == 0 && !saving->is_stale &&
+        (exact || (saving->pointless == 0 && uv_hrtime() >= saving->tell_ns))) {
         donors_tell_saved(saving->donors, offers->list);
         saving->tell_ns = uv_hrtime() + TELL_S * NS_PER_S;
     }
@@ -626,6 +660,8 @@ static struct saving *saving_begin(const struct backup_wish *wish, struct donors
     saving->wish = wish;
     saving->donors = donors;
     saving->series = series;
+    wish->paths.medium->waiting.meanwhile = wait_for_medium;
+    wish->paths.medium->waiting.context = saving;
     directory_init(&saving->offers.directory, moving_heap());
     return saving;
 }
@@ -642,12 +678,12 @@ static void saving_end(struct saving *saving)
     heap_free(moving_heap(), saving);
 }
 
-/* Only after the first save to a file. All of that file has then just been read from its disks and found whole, and it
- * has a point with all shards, so the only whole backup is never dropped. */
+/* Only after the first save to a file, and if that has a point with all shards, so that the only whole backup is never
+ * dropped. */
 static void drop_old_files(const struct saving *saving)
 {
     if (saving->wish->keep_ns > 0 && saving->lack_count == 0)
-        series_drop(saving->series, saving->writer.saved.saved_ns - saving->wish->keep_ns);
+        saving->paths.medium->drop(saving->series, saving->writer.saved.saved_ns - saving->wish->keep_ns);
 }
 
 static struct saving *begin_new_file(struct saving *former)
@@ -655,8 +691,8 @@ static struct saving *begin_new_file(struct saving *former)
     struct saving *saving = saving_begin(former->wish, former->donors, former->series);
     saving->former = former;
     save(saving, true);
-    saving->former = NULL;
     save(former, true);
+    saving->former = NULL;
     saving_end(former);
     moving_say("following in %s", saving->writer.name);
     drop_old_files(saving);
@@ -665,8 +701,9 @@ static struct saving *begin_new_file(struct saving *former)
 
 static void pause_between_saves(struct saving *saving)
 {
-    uint64_t until_ns = uv_hrtime() + FOLLOW_MS * NS_PER_MS;
-    backup_regain(&saving->writer, FOLLOW_MS * NS_PER_MS);
+    int64_t pause_ns = saving->wish->paths.medium->follow_ns;
+    uint64_t until_ns = uv_hrtime() + (uint64_t)pause_ns;
+    backup_regain(&saving->writer, pause_ns);
     if (saving->series != NULL && saving->wish->form.disks != NULL)
         series_follow_losses(saving->series, saving->writer.packed->pieces);
     while (uv_hrtime() < until_ns && !interrupted)
@@ -681,6 +718,7 @@ void backup_save(const struct backup_wish *wish, struct series *series)
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN);
     save(saving, true);
+    wish->paths.medium->waiting.is_endless = wish->follow;
     drop_old_files(saving);
     if (wish->follow) {
         signal(SIGINT, on_signal);

@@ -48,6 +48,11 @@ static bool is_plain(const struct backup_form *form)
     return form->k + form->m == 1 && form->secret->kind == SECRET_NONE;
 }
 
+static struct pieces_label shape_of(const struct backup_form *form)
+{
+    return (struct pieces_label){.k = (uint8_t)form->k, .m = (uint8_t)form->m};
+}
+
 static void refuse_other_shape(const struct pieces *pieces, const struct backup_form *form)
 {
     const struct pieces_label *label = &pieces->label;
@@ -162,7 +167,7 @@ static bool go_on_packed(struct backup_writer *writer, const struct backup_paths
     }
     if (pieces->label.k == 0) {
         backup_refuse_foreign(pieces, false);
-        writer->packed = packed_begin(pieces, form->k, form->m, form->secret);
+        writer->packed = packed_begin(pieces, shape_of(form), form->secret);
         return true;
     }
     refuse_other_shape(pieces, form);
@@ -197,7 +202,7 @@ static void begin_stream(struct backup_writer *writer, bool output, const struct
         moving_fail("%s is a terminal; name a file, or pipe the backup into a program", writer->name);
     require(dup2(STDERR_FILENO, STDOUT_FILENO) >= 0, "use", "standard error");
     if (!is_plain(form))
-        writer->packed = packed_begin(pieces_of_stream(writer->name, writer->file), 1, 0, form->secret);
+        writer->packed = packed_begin(pieces_of_stream(writer->name, writer->file), shape_of(form), form->secret);
 }
 
 bool backup_append(struct backup_writer *out, const struct backup_paths *paths, const struct backup_form *form,
@@ -219,6 +224,8 @@ bool backup_append(struct backup_writer *out, const struct backup_paths *paths, 
 
 void backup_write_end(struct backup_writer *writer)
 {
+    if (writer->carrier != NULL)
+        writer->carrier->end(writer);
     if (writer->packed != NULL)
         packed_close(writer->packed);
     else
@@ -247,6 +254,8 @@ void backup_write(struct backup_writer *writer, enum archive_kind kind, uint32_t
     archive_head(&record, head);
     if (writer->packed != NULL) {
         packed_write(writer->packed, span_of(head, sizeof head), body);
+        if (writer->carrier != NULL)
+            writer->carrier->carry(writer);
         return;
     }
     put(writer, span_of(head, sizeof head));
@@ -288,6 +297,8 @@ void backup_commit(struct backup_writer *writer, int64_t time_ns)
     else
         pieces_commit(writer->packed->pieces);
     writer->saved = writer->place;
+    if (writer->carrier != NULL)
+        writer->carrier->commit(writer);
 }
 
 void backup_abandon(struct backup_writer *writer)
@@ -297,6 +308,10 @@ void backup_abandon(struct backup_writer *writer)
         return;
     }
     writer->place = writer->saved;
+    if (writer->carrier != NULL) {
+        writer->carrier->abandon(writer);
+        return;
+    }
     if (writer->packed != NULL) {
         pieces_cut(writer->packed->pieces);
         return;

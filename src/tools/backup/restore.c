@@ -267,4 +267,5 @@ const struct subcommand cli_restore = {
         "move each directory to its machine: two runs make two clusters. No running cluster is needed or changed.\n"
         "Keys keep their deadlines, so those that have passed meanwhile expire at the start.\n"
         "Of a backup in pieces, name any K or more. In directories of backups, it finds the file that has the time.\n"
+        "It does the same in rclone:REMOTE:PATH, a place in object storage.\n"
         "FILE may also be what `etcdctl snapshot save` has got from lockstep."};

@@ -11,36 +11,13 @@
 #include "base/array.h"
 #include "tools/backup/backup_time.h"
 #include "tools/backup/pieces/watched.h"
-
-static bool is_input(const char *path)
-{
-    return path != NULL && (strcmp(path, "-") == 0 || strcmp(path, "/dev/stdin") == 0);
-}
-
-struct backup_paths backup_paths_of(char **arguments, int count, const struct secret *secret)
-{
-    struct backup_paths out = {.count = (uint32_t)count};
-    if (count > PIECES_MAX)
-        moving_fail("%d files were named, and a backup has at most %d pieces", count, PIECES_MAX);
-    for (int i = 0; i < count; i++) {
-        out.list[i] = arguments[i];
-        if (count > 1 && strcmp(arguments[i], "-") == 0)
-            moving_fail("a piece must be a file, and cannot be -");
-    }
-    if (secret != NULL && is_input(arguments[0]) && (is_input(secret->key_file) || is_input(secret->passphrase_file)))
-        moving_fail("the backup and its secret cannot both come from standard input");
-    return out;
-}
+#include "tools/backup/store/store.h"
 
 /* ---- names ---- */
 
-struct file_name {
-    char text[80];
-};
-
-static struct file_name name_of(int64_t time_ns, uint64_t cluster)
+struct series_name series_name_of(int64_t time_ns, uint64_t cluster)
 {
-    struct file_name out;
+    struct series_name out;
     const struct time_text time = time_text(time_ns);
     size_t size = 0;
     for (const char *at = time.text; *at != '\0'; at++)
@@ -50,7 +27,7 @@ static struct file_name name_of(int64_t time_ns, uint64_t cluster)
     return out;
 }
 
-static bool parse_name(const char *name, int64_t *time_ns, uint64_t *cluster)
+bool series_parse_name(const char *name, int64_t *time_ns, uint64_t *cluster)
 {
     struct tm parts = {0};
     int milliseconds;
@@ -63,7 +40,7 @@ static bool parse_name(const char *name, int64_t *time_ns, uint64_t *cluster)
     if (seconds <= 0 || seconds >= INT64_MAX / NS_PER_S - 1)
         return false;
     *time_ns = seconds * NS_PER_S + milliseconds * NS_PER_MS;
-    return strcmp(name, name_of(*time_ns, *cluster).text) == 0;
+    return strcmp(name, series_name_of(*time_ns, *cluster).text) == 0;
 }
 
 void series_paths_free(struct backup_paths *paths)
@@ -74,8 +51,9 @@ void series_paths_free(struct backup_paths *paths)
 
 void series_paths(const struct series *series, int64_t time_ns, struct backup_paths *out)
 {
-    const struct file_name name = name_of(time_ns, series->cluster);
+    const struct series_name name = series_name_of(time_ns, series->cluster);
     series_paths_free(out);
+    out->medium = series->directories.medium;
     for (uint32_t i = 0; i < series->directories.count; i++) {
         const char *directory = series->directories.list[i];
         size_t length = strlen(directory), size = length + 1 + sizeof name.text;
@@ -100,16 +78,16 @@ static void insert(struct series *series, int64_t time_ns)
     series->times[place] = time_ns;
 }
 
-static void list_file(struct series *series, const char *path, const char *name)
+void series_note_file(struct series *series, const char *path, const char *name)
 {
     int64_t time_ns;
     uint64_t cluster;
-    if (!parse_name(name, &time_ns, &cluster))
+    if (!series_parse_name(name, &time_ns, &cluster))
         return;
     if (series->count > 0 && cluster != series->cluster)
         moving_fail("%s/%s and %s are backups of different clusters; give each cluster its own directories, or name "
                     "the files",
-                    path, name, name_of(series->times[0], series->cluster).text);
+                    path, name, series_name_of(series->times[0], series->cluster).text);
     series->cluster = cluster;
     insert(series, time_ns);
 }
@@ -127,7 +105,7 @@ static bool list_directory(struct series *series, uint32_t disk)
         unsigned short length;
         for (const char *entry = entries; entry < entries + size; entry += length) {
             memcpy(&length, entry + offsetof(struct dirent64, d_reclen), sizeof length);
-            list_file(series, path, entry + offsetof(struct dirent64, d_name));
+            series_note_file(series, path, entry + offsetof(struct dirent64, d_name));
         }
     }
     int error = errno;
@@ -168,15 +146,12 @@ static bool is_directory(uint32_t disk, const char *path)
 
 struct series *series_open(const struct backup_paths *paths, bool reads, uint32_t spare_count)
 {
-    bool any = false;
-    for (uint32_t i = 0; i < paths->count; i++)
-        any = any || is_directory(i, paths->list[i]);
-    if (!any)
+    if (!paths->medium->is_series(paths))
         return NULL;
     struct series *series = moving_allocate(sizeof *series);
     series->directories = *paths;
     series->spare_count = spare_count;
-    list_directories(series, reads);
+    paths->medium->list(series, reads);
     if (reads && series->count == 0)
         moving_fail("the directory %s has no file that `lockstep backup save` has named; name the backup's file itself",
                     paths->list[0]);
@@ -225,23 +200,33 @@ void series_follow_losses(struct series *series, const struct pieces *pieces)
     }
 }
 
-void series_take(struct series *series, uint64_t cluster, const struct backup_form *form)
+void series_require_cluster(struct series *series, uint64_t cluster)
 {
-    struct backup_paths paths = {0};
-    lock_directories(series);
-    list_directories(series, false);
-    if (form->disks != NULL)
-        form->disks->are_known = series->count > 0;
     if (series->count > 0 && series->cluster != cluster)
         moving_fail("%s has backups of another cluster (a restored one is another, too); save to a new directory",
                     series->directories.list[0]);
     series->cluster = cluster;
+}
+
+void series_require_form(const struct series *series, const struct backup_form *form)
+{
+    struct backup_paths paths = {0};
     for (uint32_t place = series->count; place-- > 0;) {
         series_paths(series, series->times[place], &paths);
-        if (backup_require_form(&paths, form))
+        if (paths.medium->require_form(&paths, form))
             break;
     }
     series_paths_free(&paths);
+}
+
+static void take_directories(struct series *series, uint64_t cluster, const struct backup_form *form)
+{
+    lock_directories(series);
+    list_directories(series, false);
+    if (form->disks != NULL)
+        form->disks->are_known = series->count > 0;
+    series_require_cluster(series, cluster);
+    series_require_form(series, form);
 }
 
 int64_t series_add(struct series *series, int64_t now_ns)
@@ -268,7 +253,7 @@ static bool delete_files(const struct series *series, const struct backup_paths 
 }
 
 /* A file is needed for the times up to the beginning of the next. One that cannot be deleted is tried again later. */
-void series_drop(struct series *series, int64_t needed_ns)
+static void drop_files(struct series *series, int64_t needed_ns)
 {
     struct backup_paths paths = {0};
     uint32_t kept = 0;
@@ -282,4 +267,45 @@ void series_drop(struct series *series, int64_t needed_ns)
     }
     series->count = kept;
     series_paths_free(&paths);
+}
+
+/* ---- media ---- */
+
+static bool has_directory(const struct backup_paths *paths)
+{
+    bool any = false;
+    for (uint32_t i = 0; i < paths->count; i++)
+        any = any || is_directory(i, paths->list[i]);
+    return any;
+}
+
+static struct backup_medium files = {.follow_ns = NS_PER_S,
+                                     .is_series = has_directory,
+                                     .list = list_directories,
+                                     .take = take_directories,
+                                     .drop = drop_files,
+                                     .read = backup_read_files,
+                                     .require_form = backup_require_form,
+                                     .append = backup_append};
+
+static bool is_input(const char *path)
+{
+    return path != NULL && (strcmp(path, "-") == 0 || strcmp(path, "/dev/stdin") == 0);
+}
+
+struct backup_paths backup_paths_of(char **arguments, int count, const struct secret *secret)
+{
+    struct backup_paths out = {.count = (uint32_t)count, .medium = &files};
+    if (count > PIECES_MAX)
+        moving_fail("%d files were named, and a backup has at most %d pieces", count, PIECES_MAX);
+    for (int i = 0; i < count; i++) {
+        out.list[i] = arguments[i];
+        if (count > 1 && store_is_named(arguments[i]))
+            moving_fail("a piece must be a file, and cannot be in object storage; name the remote alone");
+        if (count > 1 && strcmp(arguments[i], "-") == 0)
+            moving_fail("a piece must be a file, and cannot be -");
+    }
+    if (secret != NULL && is_input(arguments[0]) && (is_input(secret->key_file) || is_input(secret->passphrase_file)))
+        moving_fail("the backup and its secret cannot both come from standard input");
+    return store_is_named(arguments[0]) ? store_paths_of(arguments[0]) : out;
 }

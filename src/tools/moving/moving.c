@@ -165,6 +165,14 @@ int moving_spool(void)
     return spool;
 }
 
+void moving_spool_directory(char *out)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/lockstep-XXXXXX", spool_folder());
+    if (mkdtemp(path) == NULL || realpath(path, out) == NULL)
+        spool_failed();
+}
+
 void moving_spool_write(int spool, struct span bytes)
 {
     for (size_t done = 0; done < bytes.size;) {

@@ -46,6 +46,8 @@ static inline void *moving_allocate(size_t size)
 /* The descriptor of a file without a name in TMPDIR. */
 int moving_spool(void);
 void moving_spool_write(int spool, struct span bytes);
+/* Makes a directory there, and gives its absolute path. `out` has PATH_MAX bytes. */
+void moving_spool_directory(char *out);
 
 /* Maps a file, and takes over its descriptor, which may be a pipe's. */
 struct span moving_map(const char *name, int descriptor);

@@ -183,7 +183,7 @@ struct revival *repair_revive_backup(struct repair *repair, char **arguments, in
     }
     series_paths_free(&files);
     if (revival == NULL)
-        moving_fail("%s has no state of %s", arguments[0], repair->shard->name);
+        moving_fail("%s has no state of %s", paths.list[0], repair->shard->name);
     revival_keep_history(revival, moving_heap());
     return revival;
 }

@@ -4,12 +4,52 @@
 #include <errno.h>
 #include <sodium.h>
 #include <unistd.h>
+#include <zstd.h>
 
 #include "base/heap.h"
 
 static size_t seal_size(const struct packed *packed)
 {
     return packed->pieces->label.secret != SECRET_NONE ? SEAL_SIZE : 0;
+}
+
+/* ---- compression ---- */
+
+/* So many bytes fit into a stripe even if compression makes them longer. */
+enum { EXPANDED_SIZE_MAX = STRIPE_SIZE_MAX - (4 << 10), COMPRESSION_LEVEL = 1 };
+_Static_assert(ZSTD_COMPRESSBOUND(EXPANDED_SIZE_MAX) + SEAL_SIZE <= STRIPE_SIZE_MAX, "a frame fits into a stripe");
+
+static uint8_t *room_aside(struct packed *packed)
+{
+    moving_require_memory(buffer_reserve(&packed->aside, STRIPE_SIZE_MAX));
+    return packed->aside.data;
+}
+
+/* Into the next stripe. Returns the size of the frame. */
+static size_t compress(struct packed *packed, struct span bytes)
+{
+    if (packed->compressor == NULL)
+        moving_require_memory((packed->compressor = ZSTD_createCCtx()) != NULL);
+    size_t size = ZSTD_compressCCtx(packed->compressor, packed->pieces->bytes, STRIPE_SIZE_MAX - SEAL_SIZE, bytes.data,
+                                    bytes.size, COMPRESSION_LEVEL);
+    moving_require_memory(!ZSTD_isError(size));
+    return size;
+}
+
+/* Replaces the frame with which the record ends, from `start` on, by its content. */
+static bool expand(struct packed *packed, size_t start)
+{
+    struct buffer *record = &packed->record;
+    if (packed->expander == NULL)
+        moving_require_memory((packed->expander = ZSTD_createDCtx()) != NULL);
+    uint8_t *content = room_aside(packed);
+    size_t size = ZSTD_decompressDCtx(packed->expander, content, EXPANDED_SIZE_MAX, record->data + start,
+                                      record->size - start);
+    if (ZSTD_isError(size))
+        return false;
+    record->size = start;
+    moving_append(record, span_of(content, size));
+    return true;
 }
 
 /* ---- the catalogue ---- */
@@ -74,7 +114,9 @@ static bool unpack(struct packed *packed, const struct stripe *stripe)
     if (stripe->size <= seal_size(packed) || start > UINT32_MAX)
         return false;
     moving_append(record, span_of(packed->pieces->bytes, stripe->size - seal_size(packed)));
-    return seal_size(packed) == 0 || secret_unseal(packed->key, stripe, packed->pieces->bytes, record->data + start);
+    if (seal_size(packed) > 0 && !secret_unseal(packed->key, stripe, packed->pieces->bytes, record->data + start))
+        return false;
+    return !packed->pieces->label.compressed || expand(packed, start);
 }
 
 static struct archive_record head_at(struct record_source *source, struct record_cursor cursor)
@@ -148,10 +190,14 @@ static size_t move_bytes(struct span *from, uint8_t *to, size_t room)
 void packed_write(struct packed *packed, struct span head, struct span body)
 {
     struct pieces *pieces = packed->pieces;
-    size_t room = STRIPE_SIZE_MAX - seal_size(packed);
+    bool compressed = pieces->label.compressed;
+    size_t room = compressed ? EXPANDED_SIZE_MAX : STRIPE_SIZE_MAX - seal_size(packed);
+    uint8_t *bytes = compressed ? room_aside(packed) : pieces->bytes;
     do {
-        size_t size = move_bytes(&head, pieces->bytes, room);
-        size += move_bytes(&body, pieces->bytes + size, room - size);
+        size_t size = move_bytes(&head, bytes, room);
+        size += move_bytes(&body, bytes + size, room - size);
+        if (compressed)
+            size = compress(packed, span_of(bytes, size));
         const struct stripe stripe = pieces_next(pieces, (uint32_t)(size + seal_size(packed)), body.size > 0);
         if (seal_size(packed) > 0)
             secret_seal(packed->key, &stripe, pieces->bytes);
@@ -164,8 +210,11 @@ void packed_write(struct packed *packed, struct span head, struct span body)
 static struct packed *packed_of(struct pieces *pieces)
 {
     struct packed *packed = moving_allocate(sizeof *packed);
-    *packed = (struct packed){
-        .source = {head_at, body_at}, .pieces = pieces, .record.heap = moving_heap(), .place = STRIPE_FIRST};
+    *packed = (struct packed){.source = {head_at, body_at},
+                              .pieces = pieces,
+                              .record.heap = moving_heap(),
+                              .aside.heap = moving_heap(),
+                              .place = STRIPE_FIRST};
     return packed;
 }
 
@@ -176,10 +225,10 @@ struct packed *packed_open(struct pieces *pieces, const struct secret *secret)
     return packed;
 }
 
-struct packed *packed_begin(struct pieces *pieces, uint32_t k, uint32_t m, const struct secret *secret)
+struct packed *packed_begin(struct pieces *pieces, struct pieces_label shape, const struct secret *secret)
 {
     struct packed *packed = packed_of(pieces);
-    const struct pieces_label label = secret_label(secret, k, m, packed->key);
+    const struct pieces_label label = secret_label(secret, shape, packed->key);
     pieces_begin(pieces, &label);
     return packed;
 }
@@ -190,6 +239,9 @@ void packed_close(struct packed *packed)
         close(packed->catalogue->spool);
     heap_free(moving_heap(), packed->catalogue);
     buffer_free(&packed->record);
+    buffer_free(&packed->aside);
+    ZSTD_freeCCtx(packed->compressor);
+    ZSTD_freeDCtx(packed->expander);
     pieces_close(packed->pieces);
     sodium_memzero(packed->key, sizeof packed->key);
     heap_free(moving_heap(), packed);

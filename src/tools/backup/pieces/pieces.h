@@ -18,6 +18,8 @@
  * before them is durable in all pieces that are not lost, so one whole copy of a mark is enough. What cannot be read is
  * a torn end if no mark follows, and damage if one does.
  *
+ * In version 2, the stripes' contents are compressed (packed.h).
+ *
  * Nothing here needs the key. An encrypted backup in one file has 1+0 pieces. Later versions keep the head's first
  * twelve bytes and its CRC where they are. */
 #ifndef LOCKSTEP_CLI_BACKUP_PIECES_PIECES_H
@@ -36,12 +38,14 @@ enum { PIECES_MAX = ERASURE_PIECES_MAX, PIECES_TEXT_SIZE = PATH_MAX + 200 };
 struct backup_paths {
     uint32_t count;
     const char *list[PIECES_MAX];
+    struct backup_medium *medium; /* in which they lie (tools/backup/medium.h) */
 };
 
 /* What the heads of all pieces of one backup have in common. */
 struct pieces_label {
     uint8_t k, m;
     uint8_t secret; /* enum secret_kind */
+    bool compressed;
     uint8_t id[16];
     uint32_t passes, memory_kib;
     uint8_t key_check[20];
@@ -128,6 +132,8 @@ struct pieces {
 struct pieces *pieces_open(const struct backup_paths *paths, int access, int file);
 /* One open file that is only written, from its position on. */
 struct pieces *pieces_of_stream(const char *name, int file);
+/* Has such a stream begin with that head, which was written earlier. False: it is not the head of a 1+0 backup. */
+bool pieces_take_head(struct pieces *pieces, struct span head);
 void pieces_close(struct pieces *pieces);
 /* Keeps other writers out until it is closed. Returns NULL, or the path of a file that another has locked. */
 const char *pieces_lock(struct pieces *pieces);

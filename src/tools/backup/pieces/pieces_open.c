@@ -12,7 +12,7 @@
 void piece_head_encode(const struct pieces_label *label, uint32_t number, uint8_t out[PIECE_HEAD_SIZE])
 {
     memcpy(out, PIECE_MAGIC, PIECE_MAGIC_SIZE);
-    store_u32(out + HEAD_VERSION, PIECE_VERSION);
+    store_u32(out + HEAD_VERSION, label->compressed ? PIECE_VERSION_COMPRESSED : PIECE_VERSION);
     out[HEAD_K] = label->k;
     out[HEAD_M] = label->m;
     out[HEAD_SECRET] = label->secret;
@@ -29,6 +29,7 @@ static struct pieces_label label_of(const uint8_t head[PIECE_HEAD_SIZE])
     struct pieces_label out = {.k = head[HEAD_K],
                                .m = head[HEAD_M],
                                .secret = head[HEAD_SECRET],
+                               .compressed = load_u32(head + HEAD_VERSION) == PIECE_VERSION_COMPRESSED,
                                .passes = load_u32(head + HEAD_PASSES),
                                .memory_kib = load_u32(head + HEAD_MEMORY)};
     memcpy(out.id, head + HEAD_ID, sizeof out.id);
@@ -49,7 +50,7 @@ static enum piece_state judge_head(struct piece_file *file)
         return PIECE_BLANK;
     if (load_u32(head + HEAD_CRC) != crc32c(0, head, HEAD_CRC))
         return PIECE_FOREIGN;
-    if (load_u32(head + HEAD_VERSION) != PIECE_VERSION)
+    if (load_u32(head + HEAD_VERSION) != PIECE_VERSION && !label_of(head).compressed)
         return PIECE_NEWER;
     uint32_t count = (uint32_t)head[HEAD_K] + head[HEAD_M];
     file->number = head[HEAD_NUMBER];
@@ -185,6 +186,22 @@ struct pieces *pieces_of_stream(const char *name, int file)
     pieces->files[pieces->file_count++] = (struct piece_file){.path = name, .file = file, .state = PIECE_BLANK};
     pieces->stream = true;
     return pieces;
+}
+
+bool pieces_take_head(struct pieces *pieces, struct span head)
+{
+    struct piece_file *file = pieces->files;
+    if (head.size != PIECE_HEAD_SIZE)
+        return false;
+    const struct pieces_label label = label_of(head.data);
+    piece_head_encode(&label, 0, file->head);
+    if (label.k != 1 || label.m != 0 || memcmp(file->head, head.data, head.size) != 0)
+        return false;
+    pieces_adopt(pieces, &label);
+    file->state = PIECE_OURS;
+    pieces->numbered[0] = file;
+    pieces->written = pieces->saved = STRIPE_FIRST;
+    return true;
 }
 
 void pieces_close(struct pieces *pieces)

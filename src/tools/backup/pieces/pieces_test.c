@@ -416,7 +416,7 @@ static int begin(void **state)
         paths.list[paths.count] = names[paths.count];
     }
     struct pieces *pieces = pieces_open(&paths, O_RDWR, -1);
-    const struct pieces_label label = secret_label(&SECRET, K, M, key);
+    const struct pieces_label label = secret_label(&SECRET, (struct pieces_label){.k = K, .m = M}, key);
     pieces_begin(pieces, &label);
     for (uint32_t number = 0; number < SAVES; number++)
         save(pieces, number);

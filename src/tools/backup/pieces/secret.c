@@ -29,9 +29,9 @@ static struct derived derive(const struct secret *secret, const struct pieces_la
     return out;
 }
 
-struct pieces_label secret_label(const struct secret *secret, uint32_t k, uint32_t m, uint8_t key[SECRET_KEY_SIZE])
+struct pieces_label secret_label(const struct secret *secret, struct pieces_label shape, uint8_t key[SECRET_KEY_SIZE])
 {
-    struct pieces_label label = {.k = (uint8_t)k, .m = (uint8_t)m, .secret = (uint8_t)secret->kind};
+    struct pieces_label label = {shape.k, shape.m, .secret = (uint8_t)secret->kind, .compressed = shape.compressed};
     randombytes_buf(label.id, sizeof label.id);
     if (secret->kind == SECRET_PASSPHRASE) {
         label.passes = PASSES;

@@ -35,8 +35,8 @@ bool secret_is_key(struct span bytes);
 /* Writes a new key file. It overwrites nothing. */
 void secret_write_key(const char *path);
 
-/* The label of a new backup, and its key. */
-struct pieces_label secret_label(const struct secret *secret, uint32_t k, uint32_t m, uint8_t key[SECRET_KEY_SIZE]);
+/* The label of a new backup, and its key. `shape` has k, m and `compressed`. */
+struct pieces_label secret_label(const struct secret *secret, struct pieces_label shape, uint8_t key[SECRET_KEY_SIZE]);
 /* The key of that backup. Fails if the secret is wrong or missing, and also if the backup has none: whoever can write
  * its files could otherwise put one of their own in its place. */
 void secret_unlock(const struct secret *secret, const struct pieces *pieces, uint8_t key[SECRET_KEY_SIZE]);
