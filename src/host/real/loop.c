@@ -7,13 +7,16 @@
  * look younger than a lease. Peers are written first, so that the followers' disks work at the same time as this one's.
  * A log write that goes to the thread begins before clients are answered, one that blocks the loop (demand.h) after
  * that. The loop never sleeps while there is something to do, and with nothing to do stays awake only for a vigil. */
+#include <errno.h>
 #include <malloc.h>
 #include <poll.h>
 #include <sched.h>
+#include <string.h>
 
 #include "base/error.h"
 #include "host/real/clients.h"
 #include "host/real/clock.h"
+#include "host/real/durable.h"
 #include "host/real/host_internal.h"
 #include "host/real/promotion/promotion.h"
 #include "host/real/pulse.h"
@@ -28,12 +31,23 @@ enum {
     STEPS_PER_ROUND_MAX = 4, /* of requests that waited and now go in */
 };
 
+/* The exit status does not tell a script whether it may delete the directory, since it is 0 after SIGTERM too. */
+static void mark_removed(struct real_host *host)
+{
+    char path[HOST_PATH_SIZE];
+    if (!durable_replace(host_home_file(host, "removed", path),
+                         span_string("The node was removed from its cluster. This directory can be deleted.\n"), 0600))
+        report(&host->report, REPORT_WARNING, "cannot write %s: %s", path, strerror(errno));
+}
+
 void host_fail(struct real_host *host, const char *why)
 {
     if (host->failed)
         return;
     host->failed = true;
     host->stopped = true;
+    if (node_is_removed(host->node))
+        mark_removed(host);
     report(&host->report, node_is_removed(host->node) ? REPORT_NOTICE : REPORT_ERROR, "node %u stops: %s",
            host->options.id, why);
     uv_stop(&host->loop);

@@ -231,6 +231,15 @@ const struct member_view *census_directory(const struct census *census)
     return newest;
 }
 
+bool census_has_shards(const struct census *census)
+{
+    const struct member_view *view = census_directory(census);
+    for (uint32_t i = 0; i < view->group_count; i++)
+        if (view->groups[i].shard)
+            return true;
+    return false;
+}
+
 bool census_is_up(const struct census *census, uint32_t node)
 {
     const struct listed_node *listed = member_view_node(census_witness(census, 0), node);

@@ -39,6 +39,7 @@ const struct member_view *census_witness(const struct census *census, uint32_t g
 const struct listed_group *census_group(const struct census *census, uint32_t group);
 /* Who names the groups that there are. */
 const struct member_view *census_directory(const struct census *census);
+bool census_has_shards(const struct census *census);
 bool census_is_up(const struct census *census, uint32_t node);
 bool census_is_follower(const struct census *census, uint32_t node);
 

@@ -4,6 +4,7 @@
 
 #include "admin/addresses.h"
 #include "tools/cli.h"
+#include "tools/members/member_fit.h"
 #include "tools/members/member_table.h"
 #include "tools/members/site_drain.h"
 #include "tools/shards/shard_client.h"
@@ -17,6 +18,7 @@ enum { ARRIVAL_S = 3, BALANCED_VOTERS = 3 };
 
 struct wish {
     enum verb verb;
+    bool fits; /* a REMOVE, perhaps of no node, after which the groups are spread over the nodes that stay */
     uint32_t k;
     struct node_set come, go;
     uint32_t named[2 * ROSTER_MEMBERS_MAX], count; /* of REPLACE: pairs of old and new */
@@ -36,9 +38,21 @@ static void read_nodes(const struct pursuit *pursuit, char **words, struct wish 
     }
 }
 
+static struct wish read_fit(const struct pursuit *pursuit, int count, char **argv)
+{
+    struct wish wish = {REMOVE, .fits = true, .k = PLAN_K_KEPT, .count = (uint32_t)count - 1};
+    if (pursuit->group != NULL || pursuit->k != NULL)
+        subcommand_refuse(&cli_member,
+                          "fit is for all groups and chooses their k, so it takes neither --group nor --k");
+    read_nodes(pursuit, argv + 2, &wish);
+    return wish;
+}
+
 static struct wish read_wish(const struct pursuit *pursuit, int count, char **argv)
 {
     struct wish wish = {.count = (uint32_t)count - 1};
+    if (count > 0 && strcmp(argv[1], "fit") == 0)
+        return read_fit(pursuit, count, argv);
     while (wish.verb < VERBS && (count == 0 || strcmp(argv[1], verbs[wish.verb]) != 0))
         wish.verb++;
     const char *named_k = wish.verb == TOLERATE && wish.count == 1 ? argv[2] : NULL;
@@ -47,7 +61,7 @@ static struct wish read_wish(const struct pursuit *pursuit, int count, char **ar
         (wish.verb == REPLACE && wish.count % 2 != 0))
         subcommand_refuse(&cli_member,
                           "it takes `list`, `add NODE...`, `remove NODE...`, `replace OLD NEW...` or `cancel`, "
-                          "or `drain NODE`, `undrain NODE` or `tolerate K`");
+                          "or `drain NODE`, `undrain NODE`, `tolerate K`, `invite HOST:PORT` or `fit [NODE]...`");
     uint64_t k = PLAN_K_KEPT;
     if (pursuit->k != NULL && (wish.verb < ADD || !words_whole(pursuit->k, 0, ROSTER_MEMBERS_MAX - 1, &k)))
         subcommand_refuse(&cli_member, "--k takes a number from 0 to %d, beside add, remove or replace",
@@ -135,7 +149,7 @@ static void announce(struct pursuit *pursuit, const struct wish *wish, bool is_d
         *next++ = "K";
         *next = pursuit->k;
     }
-    census_tell_all(&pursuit->census, wish->verb == CANCEL ? none : words, is_done ? none : NULL);
+    census_tell_all(&pursuit->census, wish->count == 0 ? none : words, is_done ? none : NULL);
 }
 
 /* ---- goals ---- */
@@ -143,15 +157,6 @@ static void announce(struct pursuit *pursuit, const struct wish *wish, bool is_d
 static bool takes_part(const struct listed_group *group, uint32_t node)
 {
     return node_set_has(&group->members, node) || node_set_has(&group->planned, node);
-}
-
-static bool has_shards(const struct pursuit *pursuit)
-{
-    const struct member_view *view = census_directory(&pursuit->census);
-    for (uint32_t i = 0; i < view->group_count; i++)
-        if (view->groups[i].shard)
-            return true;
-    return false;
 }
 
 /* Is the node in a group whose members the balancer does not choose? */
@@ -181,7 +186,7 @@ static bool is_on_all(const struct pursuit *pursuit, const struct wish *wish, co
     struct node_set before = node_set_without(&census_group(&pursuit->census, 0)->members, &wish->come);
     for (uint32_t i = 0; i < pursuit->census.count; i++)
         before = node_set_without(&before, &pursuit->census.views[i].changing);
-    if (!group->shard && group->members.count < BALANCED_VOTERS && has_shards(pursuit))
+    if (!group->shard && group->members.count < BALANCED_VOTERS && census_has_shards(&pursuit->census))
         before = added_voters(pursuit, &before);
     return !group->shard && before.count > 0 && node_set_without(&before, &group->members).count == 0 &&
            listed_group_can_change(group);
@@ -204,6 +209,10 @@ static bool has_vote_to_pass_on(const struct census *census, uint32_t old)
 
 static void set_goal(struct pursuit *pursuit, const struct wish *wish, const struct listed_group *group)
 {
+    if (wish->fits) {
+        member_fit_group(pursuit, &wish->go, group);
+        return;
+    }
     bool meant = group->number == 0 || pursuit->group != NULL;
     struct goal goal = {group->number, .k = wish->k, .cancels = wish->verb == CANCEL};
     if (wish->verb == ADD && (meant || is_on_all(pursuit, wish, group)))
@@ -233,7 +242,7 @@ static void set_goals(struct pursuit *pursuit, const struct wish *wish)
     for (uint32_t i = 0; (group = pursuit_group(pursuit, i)) != NULL; i++)
         set_goal(pursuit, wish, group);
     struct goal *goals = pursuit->goals;
-    if (pursuit->goal_count <= 1 || wish->go.count == 0)
+    if (pursuit->goal_count <= 1 || goals[0].group != 0 || (wish->go.count == 0 && !wish->fits))
         return;
     goals[pursuit->goal_count++] = goals[0];
     memmove(goals, goals + 1, --pursuit->goal_count * sizeof *goals);
@@ -444,7 +453,9 @@ static bool check_removed(const struct pursuit *pursuit, const struct wish *wish
 static bool change(struct pursuit *pursuit, const struct wish *wish)
 {
     bool all_groups = pursuit->group == NULL;
-    if (all_groups && wish->go.count > 0 && has_shards(pursuit) && !drain_leavers(pursuit, wish))
+    if (wish->fits && census_has_shards(&pursuit->census) && !member_fit_undrain(pursuit, &wish->go))
+        return false;
+    if (all_groups && wish->go.count > 0 && census_has_shards(&pursuit->census) && !drain_leavers(pursuit, wish))
         return false;
     set_goals(pursuit, wish);
     if (!pursuit_check(pursuit))
@@ -495,6 +506,11 @@ static int member(int argc, char **argv)
     int count = pursuit_read(pursuit, &cli_member, argc, argv);
     if (count == 2 && (strcmp(argv[1], "drain") == 0 || strcmp(argv[1], "undrain") == 0))
         return drain(pursuit, argv[2], argv[1][0] == 'u') ? CLI_OK : CLI_FAILED;
+    if (count == 2 && strcmp(argv[1], "invite") == 0) {
+        if (pursuit->group != NULL || pursuit->k != NULL)
+            subcommand_refuse(&cli_member, "invite changes no group, so it takes neither --group nor --k");
+        return pursuit_begin(pursuit) && member_invite(pursuit, argv[2]) ? CLI_OK : CLI_FAILED;
+    }
     struct wish wish = read_wish(pursuit, count, argv);
     if (!pursuit_begin(pursuit) || !check_ids(pursuit, &wish) || !find_nodes(pursuit, &wish) ||
         !check_order(pursuit, &wish) || !check_places(pursuit, &wish) || !check_removed(pursuit, &wish))
@@ -510,7 +526,7 @@ const struct subcommand cli_member = {
     "member",
     "add, remove and replace the nodes of a running cluster",
     member,
-    .argument = "list|add|remove|replace|cancel|drain|undrain|tolerate [NODE]...",
+    .argument = "list|add|remove|replace|cancel|drain|undrain|tolerate|invite|fit [NODE]...",
     .options = pursuit_options,
     .about =
         "Changes the members of a cluster while clients go on. A new node is first started with `lockstep server --join\n"
@@ -524,5 +540,7 @@ const struct subcommand cli_member = {
         "  cancel              gives up the plans that are under way\n"
         "  drain NODE          moves its shards to other nodes, and gives it no more until `undrain NODE`\n"
         "  tolerate K          sets how many failures `default`, or the group in --group, is to survive\n"
+        "  invite HOST:PORT    gives a number to the node that will have that peer address, unless it has one\n"
+        "  fit [NODE]...       removes those nodes, if any, and fits each group's members and k to all that stay\n"
         "\n"
         "All groups are checked before the first is changed. After any interruption the same command goes on."};
