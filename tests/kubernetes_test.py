@@ -9,81 +9,19 @@ event comes from lockstep. --cache turns it on, as it is by default. --etcd runs
 import argparse
 import concurrent.futures
 import contextlib
-import http.client
 import json
-import ssl
-import subprocess
 import tempfile
 import threading
 import urllib.parse
 
+from support.api_server import BROKEN, PATIENCE_S, ApiServer
 from support.conda import conda_program
 from support.etcd import Etcd, NamesCluster
-from support.ports import free_ports
 from support.waiting import make_nodes_patient, until
 
-TOKEN = "token-of-the-test"
 NAMESPACE = "/api/v1/namespaces?fieldSelector=metadata.name%3Ddefault"
 MAPS = "/api/v1/namespaces/default/configmaps"
 MINE = "labelSelector=test%3Dmine"
-PATIENCE_S = 240
-BROKEN = (OSError, http.client.HTTPException)
-
-
-class ApiServer:
-    def __init__(self, stack, folder, etcd_ports, cache):
-        self.folder, self.port, self.local = folder, free_ports(1), threading.local()
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                        "-subj", "/CN=api", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", "api.key", "-out",
-                        "api.crt"], cwd=folder, check=True, capture_output=True)
-        self.tls = ssl.create_default_context(cafile=f"{folder}/api.crt")
-        with open(f"{folder}/tokens", "w", encoding="ascii") as file:
-            file.write(f"{TOKEN},admin,1,system:masters\n")
-        with open(f"{folder}/api.log", "w", encoding="utf-8") as log:
-            self.process = subprocess.Popen([
-                conda_program("kubernetes", "kube-apiserver"),
-                "--etcd-servers=" + ",".join(f"http://127.0.0.1:{port}" for port in etcd_ports),
-                "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", f"--secure-port={self.port}",
-                "--endpoint-reconciler-type=none", "--tls-cert-file=api.crt", "--tls-private-key-file=api.key",
-                "--token-auth-file=tokens", "--service-cluster-ip-range=10.0.0.0/24",
-                "--service-account-key-file=api.crt", "--service-account-signing-key-file=api.key",
-                "--service-account-issuer=https://127.0.0.1", f"--watch-cache={cache}"],
-                cwd=folder, stdout=log, stderr=log, env={"GOGC": "400"})
-        stack.callback(lambda: (self.process.kill(), self.process.wait()))
-
-    def send(self, method, path, body=None):
-        if getattr(self.local, "connection", None) is None:
-            self.local.connection = http.client.HTTPSConnection("127.0.0.1", self.port, timeout=PATIENCE_S,
-                                                                context=self.tls)
-        try:
-            self.local.connection.request(method, path, body and json.dumps(body),
-                                          {"Authorization": f"Bearer {TOKEN}", "Content-Type": "application/json"})
-            return self.local.connection.getresponse()
-        except BROKEN:
-            self.local.connection = None
-            raise
-
-    def ask(self, method, path, body=None, done=None):
-        """Repeats the request while it fails. After a failure, the status `done` shows that it had succeeded."""
-        failures = []
-
-        def attempt():
-            assert self.process.poll() is None, "the API server has ended"
-            failures.append(None)
-            response = self.send(method, path, body)
-            text = response.read()
-            if response.status < 300 or (response.status == done and len(failures) > 1):
-                return text
-            assert response.status >= 500 or response.status == 429, (method, path, response.status, text)
-            raise http.client.HTTPException(text)
-        return until(f"{method} {path}", attempt, PATIENCE_S, despite=BROKEN)
-
-    def kubectl(self, *words, given=None):
-        run = subprocess.run([conda_program("kubernetes", "kubectl"), f"--server=https://127.0.0.1:{self.port}",
-                              f"--token={TOKEN}", "--certificate-authority=api.crt", *words], cwd=self.folder,
-                             env={"HOME": self.folder}, input=given, capture_output=True, text=True, timeout=PATIENCE_S)
-        assert run.returncode == 0, run
-        return run.stdout.split()
 
 
 class Watcher(threading.Thread):
@@ -195,7 +133,7 @@ def main():
     with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
         cluster = None if options.etcd else stack.enter_context(NamesCluster(folder))
         ports = cluster.etcd_ports if cluster else [stack.enter_context(Etcd(folder)).port]
-        api = ApiServer(stack, folder, ports, options.cache)
+        api = ApiServer(stack, folder, ports, f"--watch-cache={options.cache}")
         try:
             run(api, Killer(cluster), options.objects)
         except BaseException:

@@ -1,0 +1,41 @@
+#!/bin/sh
+# Starts a pod's node. The pod never changes the cluster's members: it is a founder, or it waits until the controller
+# has invited its address. So it needs to know neither `replicas` nor why it was stopped.
+set -eu
+# shellcheck source=packaging/helm/lockstep/files/common.sh
+. /chart/common.sh
+
+if [ "$MAINTENANCE" = true ]; then
+    echo "the node does not run, because the chart's value maintenance is true"
+    pause infinity
+fi
+
+# Only the node writes this file, once the cluster has removed it for good. It goes last, in case the pod dies here.
+if [ -e /data/removed ]; then
+    echo "this volume's node was removed from the cluster, so its data is deleted"
+    find /data -mindepth 1 -maxdepth 1 ! -name removed ! -name lost+found -exec rm -rf {} +
+    sync /data
+    rm /data/removed
+    sync /data
+fi
+
+pod=${POD##*-}
+service=$NAME.$NAMESPACE.svc:$PORT
+peers=$(for each in $(seq $FOUNDERS); do echo "$each=$(host "$each"):17001"; done | paste -s -d ,)
+set -- server --config /chart/lockstep.conf --advertise "$(host "$pod"):7001"
+[ ! -e /zone/name ] || set -- "$@" --zone "$(cat /zone/name)"
+
+[ ! -e /data/joined ] || exec lockstep "$@" --join "$service"
+
+# The Service leads only to ready nodes, so if it answers, there is a cluster. If it does not, --init is still safe: it
+# founds a cluster only when the volumes of all founders are empty.
+if [ "$pod" -le $FOUNDERS ] && { [ -e /data/inventory ] || ! pod_nodes "$service" >/dev/null 2>&1; }; then
+    exec lockstep "$@" --id "$pod" --peers "$peers" --init
+fi
+
+# The volume is empty, so the pod is new to the cluster, or has lost its disk and gets its former id back.
+until id=$(id_of "$pod" "$(pod_nodes "$service")") && [ -n "$id" ]; do
+    echo "waiting until the cluster at $service lists this pod"
+    pause 2
+done
+exec lockstep "$@" --join "$service" --id "$id"
