@@ -254,6 +254,20 @@ def unread_file(site):
     assert "deleted by hand" in fails(*save)
 
 
+def lost_lookups(site):
+    """rclone takes an object for a folder if its HEAD request fails. That must not pass for a missing object."""
+    port, double, save = begin(site)
+    key = secret(site, KEY)
+    succeeds(*save, *key)
+    before = dict(double.objects)
+    time.sleep(1)
+    double.fate = lambda method, name: "lost" if method == "HEAD" and name in before else "served"
+    assert "give it with --key-file" in fails(*save, "--new-file-every", "1s", "--keep", "1s")
+    assert double.objects == before
+    succeeds(*save, *key)
+    assert len({name.split("/")[0] for name in manifests(double)}) == 1, "a new file was begun"
+
+
 def hashed(content):
     return content + hashlib.blake2b(content, digest_size=32).digest()
 
@@ -394,7 +408,7 @@ def make_stored(folder):
 
 
 TESTS = [outage, mishaps, late_objects, rotating_follower, two_savers, unread_file, stored_format, temporary_files,
-         long_history]
+         long_history, lost_lookups]
 
 if __name__ == "__main__":
     isolate()

@@ -294,11 +294,22 @@ static struct request put_request(const char *path, struct span bytes, struct op
     return (struct request){"write", path, {"rcat", option->text}, .input = bytes};
 }
 
+/* It is picked from its folder's listing. Given the object's own path, rclone would take any failure to look it up for
+ * a sign that this is an empty folder, and succeed. */
 struct span rclone_get(struct rclone *rclone, const char *path, size_t size_max)
 {
     struct option_text option;
-    const struct request request = get_request(path, size_max, &option);
-    return ask(rclone, &request) ? buffer_span(&rclone->answer) : (struct span){0};
+    struct buffer folder = {0};
+    const char *name = strrchr(path, '/');
+    moving_append(&folder, span_of(path, (size_t)(name - path)));
+    moving_append(&folder, span_of("", 1));
+    struct request request = get_request((const char *)folder.data, size_max, &option);
+    request.words[2] = "--max-depth=1";
+    request.words[3] = "--include";
+    request.words[4] = name;
+    bool found = ask(rclone, &request);
+    buffer_free(&folder);
+    return found ? buffer_span(&rclone->answer) : (struct span){0};
 }
 
 void rclone_put(struct rclone *rclone, const char *path, struct span bytes)

@@ -22,7 +22,7 @@ enum rclone_entries { RCLONE_ALL, RCLONE_FOLDERS, RCLONE_OBJECTS };
 /* The names in a folder, one to a line, and those of folders with a slash. They last until the next request, and may be
  * changed. NULL: there is no such folder; a store without folders gives no names instead. */
 char *rclone_list(struct rclone *rclone, const char *folder, enum rclone_entries entries);
-/* The first `size_max` bytes of an object, until the next request; none if there is no such object. */
+/* The first `size_max` bytes of an object in a folder, until the next request; none if there is no such object. */
 struct span rclone_get(struct rclone *rclone, const char *path, size_t size_max);
 /* It returns when the object has been read back. */
 void rclone_put(struct rclone *rclone, const char *path, struct span bytes);
