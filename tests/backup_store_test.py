@@ -261,7 +261,13 @@ def lost_lookups(site):
     succeeds(*save, *key)
     before = dict(double.objects)
     time.sleep(1)
-    double.fate = lambda method, name: "lost" if method == "HEAD" and name in before else "served"
+    double.requests.clear()
+
+    def fate(method, name):
+        is_first = (method, name) not in double.requests
+        return "lost" if name in before and (method == "HEAD" or is_first) else "served"
+
+    double.fate = fate
     assert "give it with --key-file" in fails(*save, "--new-file-every", "1s", "--keep", "1s")
     assert double.objects == before
     succeeds(*save, *key)
@@ -350,6 +356,23 @@ def long_history(site):
     assert ask(site.serve(data), "GET", "number") == b"1" and len(counter.with_suffix(".runs").read_text()) < 10
 
 
+def dropped_folders(site):
+    """All folders of a dropped file are deleted, but not an older backup of another cluster."""
+    port, double, save = begin(site)
+    succeeds(*save)
+    remote = as_directory(site, lengthened(double.objects, 1000))
+    root = pathlib.Path(remote.removeprefix("rclone::local:"))
+    first, = root.glob("*.backup")
+    rotate = *save[:-1], remote, "--new-file-every", "1s", "--keep", "1s"
+    until("the first file is dropped", lambda: "dropped" in succeeds(*rotate), LONG_S)
+    assert not first.exists()
+    foreign = root / f"20200101T000000.000Z-{1:016}.backup" / "000000" / f"000000000-{1:016}.part"
+    foreign.parent.mkdir(parents=True)
+    foreign.write_bytes(b"mine")
+    until("another one is dropped", lambda: "dropped" in succeeds(*rotate), LONG_S)
+    assert foreign.exists()
+
+
 def held_full_save(site, restarts):
     """The node replaces its checkpoint while the store holds a part of it up. Returns the bytes that were sent."""
     port, double, save = begin(site)
@@ -408,7 +431,7 @@ def make_stored(folder):
 
 
 TESTS = [outage, mishaps, late_objects, rotating_follower, two_savers, unread_file, stored_format, temporary_files,
-         long_history, lost_lookups]
+         long_history, lost_lookups, dropped_folders]
 
 if __name__ == "__main__":
     isolate()

@@ -80,6 +80,8 @@ class Double(http.server.ThreadingHTTPServer):
     repeated  it succeeds, and takes effect again when `land` is called
     """
 
+    request_queue_size = 128  # rclone opens many connections at once
+
     def __init__(self) -> None:
         super().__init__(("127.0.0.1", 0), Handler)
         self.objects: dict[str, bytes] = {}

@@ -339,12 +339,25 @@ void rclone_fetch(struct rclone *rclone, const char *folder, const char *pattern
                                         .may_miss = true});
 }
 
-void rclone_delete(struct rclone *rclone, const char *folder, const char *pattern)
+/* Old versions of rclone delete as many at once as they transfer, and new ones as many as they check. */
+bool rclone_delete(struct rclone *rclone, const char *folder, const char *pattern)
 {
-    (void)ask(
-        rclone,
-        &(struct request){
-            "delete", folder, {"delete", "--include", pattern, "--max-depth=2"}, .may_miss = true, .may_fail = true});
+    return ask(rclone,
+               &(struct request){"delete",
+                                 folder,
+                                 {"delete", "--include", pattern, "--max-depth=1", "--transfers=16", "--checkers=16"},
+                                 .may_miss = true,
+                                 .may_fail = true});
+}
+
+char *rclone_list_to_delete(struct rclone *rclone, const char *folder)
+{
+    const struct request request = {"list", folder, {"lsf", "--dirs-only"}, .may_miss = true, .may_fail = true};
+    return ask(rclone, &request) ? (char *)rclone->answer.data : NULL;
+}
+
+void rclone_delete_empty(struct rclone *rclone, const char *folder)
+{
     (void)ask(rclone, &(struct request){"delete", folder, {"rmdirs"}, .may_miss = true, .may_fail = true});
 }
 

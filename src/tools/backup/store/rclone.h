@@ -27,12 +27,19 @@ struct span rclone_get(struct rclone *rclone, const char *path, size_t size_max)
 /* It returns when the object has been read back. */
 void rclone_put(struct rclone *rclone, const char *path, struct span bytes);
 
-/* A `pattern` is a filter of rclone, which is applied to the two levels below `folder`. */
+/* A `pattern` is a filter of rclone, for the names below `folder`. */
 
-/* Copies those objects into a local directory, many at a time. */
+/* Copies those objects, from two levels, into a local directory, many at a time. */
 void rclone_fetch(struct rclone *rclone, const char *folder, const char *pattern, const char *directory);
-/* These two only warn if they fail. */
-void rclone_delete(struct rclone *rclone, const char *folder, const char *pattern);
+
+/* The requests for deleting only warn if they fail. */
+
+/* As rclone_list with RCLONE_FOLDERS. NULL also if it has failed. */
+char *rclone_list_to_delete(struct rclone *rclone, const char *folder);
+/* From that folder itself. It shows no progress, so it must end before it is taken to hang. False: it has not. */
+bool rclone_delete(struct rclone *rclone, const char *folder, const char *pattern);
+/* That folder and those in it, as far as they are empty. */
+void rclone_delete_empty(struct rclone *rclone, const char *folder);
 /* The paths are given one to a line. */
 void rclone_delete_listed(struct rclone *rclone, struct span paths);
 

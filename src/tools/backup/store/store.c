@@ -179,17 +179,40 @@ static void take_series(struct series *series, uint64_t cluster, const struct ba
 
 /* ---- dropping ---- */
 
-static void sweep(struct store *store, struct listing *listing)
+/* A thousand objects at a time, because a run of rclone for all of them would be taken to hang. */
+static void delete_file(struct store *store, const char *file)
+{
+    struct buffer folders = {0};
+    const char *listed = rclone_list_to_delete(&store->rclone, file);
+    bool goes_on = listed != NULL;
+    add_line(&folders, goes_on ? listed : "");
+    char *rest = as_text(&folders);
+    for (const char *name; goes_on && (name = strsep(&rest, "\n")) != NULL;) {
+        struct object_path path;
+        snprintf(path.text, sizeof path.text, "%s/%.6s", file, name);
+        goes_on = !store_is_folder(name) || rclone_delete(&store->rclone, path.text, FOLDER_PATTERN);
+    }
+    if (goes_on)
+        rclone_delete_empty(&store->rclone, file);
+    buffer_free(&folders);
+}
+
+/* Another cluster's file can only have been put there by hand, and stays. */
+static void sweep(struct store *store, uint64_t own_cluster, struct listing *listing)
 {
     char *rest = as_text(&listing->dropped);
-    for (const char *folder; (folder = strsep(&rest, "\n")) != NULL && *folder != '\0';)
-        rclone_delete(&store->rclone, folder, OBJECT_PATTERN);
+    for (const char *file; (file = strsep(&rest, "\n")) != NULL;) {
+        int64_t time_ns;
+        uint64_t cluster;
+        if (series_parse_name(file, &time_ns, &cluster) && cluster == own_cluster)
+            delete_file(store, file);
+    }
     if (listing->marks.size > 0)
         rclone_delete_listed(&store->rclone, buffer_span(&listing->marks));
 }
 
 /* A day's objects take minutes to delete, and a follower goes on saving meanwhile. */
-static void sweep_aside(struct store *store, struct listing *listing)
+static void sweep_aside(struct store *store, uint64_t own_cluster, struct listing *listing)
 {
     if (store->sweeper != 0 && waitpid(store->sweeper, NULL, WNOHANG) == 0)
         return;
@@ -197,7 +220,7 @@ static void sweep_aside(struct store *store, struct listing *listing)
     if (store->sweeper != 0)
         return;
     store->medium.waiting.meanwhile = NULL;
-    sweep(store, listing);
+    sweep(store, own_cluster, listing);
     _exit(EXIT_SUCCESS);
 }
 
@@ -239,7 +262,7 @@ static void drop_files(struct series *series, int64_t needed_ns)
     if (first > 0)
         raise_floor(series, first);
     struct listing listing = list_root(store);
-    (store->medium.waiting.is_endless ? sweep_aside : sweep)(store, &listing);
+    (store->medium.waiting.is_endless ? sweep_aside : sweep)(store, series->cluster, &listing);
     listing_free(&listing);
 }
 

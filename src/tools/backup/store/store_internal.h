@@ -8,8 +8,16 @@
 #include "tools/backup/store/rclone.h"
 #include "tools/backup/store/store.h"
 
-/* The names of all objects of a file, as a filter of rclone. */
-#define OBJECT_PATTERN "/{{[0-9]{6}/[0-9]{9}-[0-9a-f]{16}\\.(part|save)}}"
+/* Filters of rclone: for all objects of a file, and for those in one of its folders. */
+#define OBJECT_EXPRESSION "[0-9]{9}-[0-9a-f]{16}\\.(part|save)"
+#define OBJECT_PATTERN "/{{[0-9]{6}/" OBJECT_EXPRESSION "}}"
+#define FOLDER_PATTERN "/{{" OBJECT_EXPRESSION "}}"
+
+/* Is that line of a file's listing one of its folders? */
+static inline bool store_is_folder(const char *name)
+{
+    return strspn(name, "0123456789") == 6 && strcmp(name + 6, "/") == 0;
+}
 
 struct store {
     struct backup_medium medium; /* first, so that it stands for the store */

@@ -60,7 +60,7 @@ struct file_ends store_find_ends(struct store *store, const char *folder)
     uint32_t count = 0, capacity = 0;
     char *names = rclone_list(&store->rclone, folder, RCLONE_FOLDERS);
     for (const char *name; (name = strsep(&names, "\n")) != NULL;)
-        if (strspn(name, "0123456789") == 6 && strcmp(name + 6, "/") == 0)
+        if (store_is_folder(name))
             moving_require_memory(
                 array_append(moving_heap(), &numbers, &count, &capacity, (int)strtol(name, NULL, 10)));
     if (numbers != NULL)
