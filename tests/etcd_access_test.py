@@ -358,6 +358,34 @@ def check_expiry(ports, admin):
     assert root("kv/range", keys("t"))["count"] == "1" and before and failures() == before
 
 
+def check_revocation(port, admin):
+    def token(password):
+        return Gateway(port, log_in(port, "back", password)["token"])
+
+    def works(gateway):
+        answer = gateway("kv/range", keys("a"))
+        assert answer == BAD_TOKEN or "header" in answer, answer
+        return answer != BAD_TOKEN
+    admin("ACL SETUSER back on >one ~* +@all")
+    shown, first = admin("ACL LIST", "ACL GETUSER back"), token("one")
+    admin("ACL SETUSER back off", "ACL SETUSER back on")
+    assert not works(first), "a token stays revoked when its user is turned back on"
+    assert admin("ACL LIST", "ACL GETUSER back") == shown
+    first = token("one")
+    admin("ACL SETUSER back >two")
+    second = token("two")
+    assert works(first) and works(second)
+    admin("ACL SETUSER back <one", "ACL SETUSER back >one maxrate=1000")
+    assert not works(first), "a token stays revoked when its password comes back"
+    assert works(second) and works(token("one")), "the tokens of other passwords go on"
+    admin("ACL SETUSER back nopass")
+    third = token("any")
+    assert works(third)
+    admin("ACL SETUSER back >two", "ACL SETUSER back nopass")
+    assert not works(third) and works(token("any"))
+    admin("ACL DELUSER back")
+
+
 def check_limits(port, admin, redis_port):
     """The connections of all ports count together."""
     admin("ACL SETUSER few on >f ~* +@all maxconnections=2 maxoutput=2kb")
@@ -443,6 +471,7 @@ def check_login(cluster, ports):
     assert len(anybody("cluster/member/list", {})["members"]) == 3
     check_rights(ports, admin, cluster.nodes[0].port)
     check_expiry(ports, admin)
+    check_revocation(ports[0], admin)
     check_limits(ports[0], admin, cluster.nodes[0].port)
     return admin
 

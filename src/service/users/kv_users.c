@@ -4,6 +4,7 @@
 #include "service/users/kv_users.h"
 
 #include "service/kv/kv_value.h"
+#include "service/users/user_since.h"
 
 bool users_append(struct buffer *list, struct span name, struct span text)
 {
@@ -18,8 +19,8 @@ uint32_t users_count(struct span list)
     uint32_t count = 0;
     bool has_default = false;
     for (struct span last = span_string(""), name, text; list.size > 0; last = name, count++) {
-        if (list.size > USERS_BYTES_MAX || !users_next(&list, &name, &text) || user_name_check(name) != NULL ||
-            text.size > USER_SIZE_MAX || span_compare(last, name) >= 0)
+        if (!users_next(&list, &name, &text) || user_name_check(name) != NULL || text.size > USER_STORED_SIZE_MAX ||
+            user_rules(text).size > USER_SIZE_MAX || span_compare(last, name) >= 0)
             return 0;
         has_default |= span_equal(name, span_string(USER_DEFAULT));
     }
@@ -84,7 +85,7 @@ static struct span record_of(const struct kv_value *users, struct span name)
 
 struct span kv_users_text(const struct kv_value *users, struct span name)
 {
-    struct span text = span_from(record_of(users, name), USERS_VERSION_SIZE);
+    struct span text = user_rules(span_from(record_of(users, name), USERS_VERSION_SIZE));
     return text.size == 0 && span_equal(name, span_string(USER_DEFAULT)) ? span_string(USER_DEFAULT_TEXT) : text;
 }
 
@@ -95,13 +96,18 @@ static void put(struct kv_value *users, struct span name, struct span text)
     struct item old;
     uint64_t rank;
     bool there = items_search(&users->items, &key, &rank, &old) && old.value.size >= USERS_VERSION_SIZE;
-    uint8_t record[USERS_VERSION_SIZE + USER_SIZE_MAX];
-    store_u64(record, there ? load_u64(old.value.data) : kv_users_version(users->kv));
-    memcpy(record + USERS_VERSION_SIZE, text.data, text.size);
+    uint64_t version = kv_users_version(users->kv);
+    uint8_t record[USERS_VERSION_SIZE + USER_STORED_SIZE_MAX];
+    struct text since = text_begin((char *)record + USERS_VERSION_SIZE, USER_SINCE_SIZE_MAX);
+    store_u64(record, there ? load_u64(old.value.data) : version);
+    if (there && takes_many(users->kv))
+        user_write_since(&since, span_from(old.value, USERS_VERSION_SIZE), text, version);
+    size_t head_size = USERS_VERSION_SIZE + since.length;
+    memcpy(record + head_size, text.data, text.size);
     if (there)
-        items_assign(kv_value_edit(users), rank, span_of(record, USERS_VERSION_SIZE + text.size));
+        items_assign(kv_value_edit(users), rank, span_of(record, head_size + text.size));
     else
-        items_insert(kv_value_edit(users), rank, &key, span_of(record, USERS_VERSION_SIZE + text.size));
+        items_insert(kv_value_edit(users), rank, &key, span_of(record, head_size + text.size));
 }
 
 static size_t list_size_without(const struct kv_value *users, struct span name)
@@ -253,13 +259,13 @@ void kv_users_delete(struct kv_call *call)
 void kv_users_load(struct kv_call *call)
 {
     struct span list = kv_call_next(call);
-    bool is_list = users_count(list) > 0 && (takes_many(call->kv) || list.size <= USERS_FEW_BYTES);
+    bool is_list = users_count(list) > 0 && list.size <= (takes_many(call->kv) ? USERS_BYTES_MAX : USERS_FEW_BYTES);
     if (kv_call_failed(call, is_list ? NULL : "ERR malformed list of users"))
         return;
     struct kv_value users = kv_value_own(call->kv, "users");
     uint64_t count = 0;
     for (struct span name, text; users_next(&list, &name, &text); count++) {
-        put(&users, name, text);
+        put(&users, name, user_rules(text));
         while (span_compare(items_at(&users.items, count).key, name) < 0)
             items_erase(kv_value_edit(&users), count, 1);
     }

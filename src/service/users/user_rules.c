@@ -1,5 +1,6 @@
 /* The rules of ACL SETUSER, as edits of a user's text (user.h). Errors are those that clients of Redis 7.2 expect. */
 #include "service/users/user_roles.h"
+#include "service/users/user_since.h"
 
 enum { KEYS_LINE, CHANNELS_LINE, COMMANDS_LINE, SELECTOR_LINES };
 
@@ -344,7 +345,7 @@ void user_draft_begin(struct user_draft *draft, struct span text)
     if (text.size == 0)
         (void)reset(draft);
     else
-        replace(draft, text_of(draft), "", text);
+        replace(draft, text_of(draft), "", user_rules(text));
 }
 
 const char *user_name_check(struct span name)

@@ -91,6 +91,20 @@ static void a_new_user_of_the_same_name_and_password_inherits_no_token(void **st
     assert_int_equal(judge(NOW_NS), TOKEN_VALID);
 }
 
+static void a_token_stays_revoked_when_its_user_is_turned_back_on(void **state)
+{
+    (void)state;
+    static const char again[] = "\0\0\0\0\0\0\0\0 since=12,12" USER_DEFAULT_TEXT;
+    const char *passwords[] = {"secret", NULL};
+    for (int i = 0; i < 2; i++) {
+        require(passwords[i]);
+        assert_true(make("secret") && judge(NOW_NS) == TOKEN_VALID);
+        user.text = span_string(again + USERS_VERSION_SIZE);
+        assert_int_equal(judge(NOW_NS), TOKEN_FALSE);
+        assert_true(make("secret") && judge(NOW_NS) == TOKEN_VALID);
+    }
+}
+
 static void a_token_that_is_changed_or_cut_is_false(void **state)
 {
     (void)state;
@@ -179,6 +193,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(a_new_user_of_the_same_name_and_password_inherits_no_token, with_signed),
+        cmocka_unit_test_setup(a_token_stays_revoked_when_its_user_is_turned_back_on, with_signed),
+        cmocka_unit_test_setup(a_token_stays_revoked_when_its_user_is_turned_back_on, with_sealed),
         cmocka_unit_test_setup(a_token_in_use_outlasts_a_crowd_of_others, with_signed),
         cmocka_unit_test_setup(a_token_ends_with_its_time_or_its_password, with_signed),
         cmocka_unit_test_setup(a_token_ends_with_its_time_or_its_password, with_sealed),

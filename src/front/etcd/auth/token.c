@@ -1,6 +1,6 @@
 /* Tokens (token.h), by libsodium's Ed25519 and BLAKE2b.
  *
- *     token  =  base64 of: head, signature of the head, the password's hash and the user's u64 birth
+ *     token  =  base64 of: head, signature of the head, the password's hash and the u64 version since which it admits
  *     head   =  u16 SIGNED, the signer's name, i64 wall time of its end, u64 serial number, the user's name
  *
  * A signer's name is the first eight bytes of its public key. No client learns the rest, without which a guess of the
@@ -14,6 +14,7 @@
 
 #include "base/panic.h"
 #include "front/etcd/auth/token_sealed.h"
+#include "service/users/user_since.h"
 
 enum {
     SIGNED = 0xffff, /* a sealed token has the size of its user's name there */
@@ -86,7 +87,8 @@ bool token_signer_is_listed(struct tokens *tokens)
 static void store_unshown(uint8_t out[UNSHOWN_SIZE], const struct known_user *user, const uint8_t *hash)
 {
     memcpy(out, hash, USER_HASH_SIZE);
-    store_u64(out + USER_HASH_SIZE, users_birth(user->text));
+    uint64_t since = user_since(user->text, hash);
+    store_u64(out + USER_HASH_SIZE, since != 0 ? since : users_birth(user->text));
 }
 
 bool token_make(struct tokens *tokens, const struct users *users, struct span name, struct span password,

@@ -2,8 +2,9 @@
  *
  * No node stores them. A token holds the user's name and the time at which it ends. The node that gives it out signs
  * these together with the hash of the password, which the token does not hold. So a token works only while its user has
- * that password, and has nothing from which the password could be learnt or guessed. The user's birth
- * (service/users/kv_users.h) is signed too, so a new user does not inherit the tokens of a deleted one of that name.
+ * that password, and has nothing from which the password could be learnt or guessed. The version of the users since
+ * which that login has been possible (service/users/user_since.h) is signed too. So a revoked token stays revoked, and
+ * a new user does not inherit the tokens of a deleted one of that name.
  *
  * A node makes its key when it starts, and keeps the secret half only in memory. The name service keeps the public
  * halves, so a token works at all nodes and outlasts the node that has signed it. Nobody can make a token from the

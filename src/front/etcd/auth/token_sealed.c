@@ -10,6 +10,8 @@
 
 #include <sodium.h>
 
+#include "service/users/user_since.h"
+
 enum {
     KEY_SIZE = crypto_aead_xchacha20poly1305_ietf_KEYBYTES,
     NONCE_SIZE = crypto_aead_xchacha20poly1305_ietf_NPUBBYTES,
@@ -22,10 +24,16 @@ _Static_assert(2 + USER_NAME_SIZE_MAX + 8 + NONCE_SIZE + PADDED_SIZE_MAX + TAG_S
 
 static const uint8_t no_hash[USER_HASH_SIZE];
 
-static void derive_key(const uint8_t hash[USER_HASH_SIZE], uint8_t out[KEY_SIZE])
+/* Older nodes derive it from the hash alone. While there are such nodes, no login has a version. */
+static void derive_key(const struct known_user *user, const uint8_t hash[USER_HASH_SIZE], uint8_t out[KEY_SIZE])
 {
     static const uint8_t purpose[] = "the key of a token for etcd's API";
-    (void)crypto_generichash(out, KEY_SIZE, hash, USER_HASH_SIZE, purpose, sizeof purpose - 1);
+    uint8_t login[USER_HASH_SIZE + USERS_VERSION_SIZE];
+    uint64_t since = user_since(user->text, hash);
+    memcpy(login, hash, USER_HASH_SIZE);
+    store_u64(login + USER_HASH_SIZE, since);
+    (void)crypto_generichash(out, KEY_SIZE, login, since != 0 ? sizeof login : USER_HASH_SIZE, purpose,
+                             sizeof purpose - 1);
 }
 
 static void next_nonce(struct tokens *tokens, uint8_t out[NONCE_SIZE])
@@ -55,7 +63,7 @@ bool token_seal(struct tokens *tokens, const struct users *users, struct span na
     if (size > 0)
         memcpy(sealed, password.data, size);
     (void)sodium_pad(&size, sealed, size, PADDING, PADDED_SIZE_MAX);
-    derive_key(any_will_do ? no_hash : hash, key);
+    derive_key(user, any_will_do ? no_hash : hash, key);
     (void)crypto_aead_xchacha20poly1305_ietf_encrypt(sealed, NULL, sealed, size, bytes, head_size, NULL, nonce, key);
     base64_encode(span_of(bytes, head_size + NONCE_SIZE + size + TAG_SIZE), out);
     return true;
@@ -71,7 +79,7 @@ static bool opens(const struct users *users, const struct known_user *user, cons
 {
     uint8_t key[KEY_SIZE], plain[PADDED_SIZE_MAX], hash[USER_HASH_SIZE] = {0};
     size_t size;
-    derive_key(known, key);
+    derive_key(user, known, key);
     if (crypto_aead_xchacha20poly1305_ietf_decrypt(plain, NULL, NULL, token->sealed.data, token->sealed.size,
                                                    token->head.data, token->head.size,
                                                    token->head.data + token->head.size, key) != 0 ||

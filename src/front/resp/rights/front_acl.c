@@ -2,6 +2,7 @@
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/core/front_wrapper.h"
+#include "service/users/user_since.h"
 
 void front_acl_whoami(struct front_call *call, struct buffer *reply)
 {
@@ -20,7 +21,7 @@ void front_acl_users(struct front_call *call, struct buffer *reply)
 static struct span text_here(const struct front *front, const struct known_user *user, struct user_draft *draft)
 {
     if (!users_password_is_of(&front->rights.users, user->name))
-        return user->text;
+        return user_rules(user->text);
     user_draft_begin(draft, user->text);
     (void)user_apply(draft, span_of(front->rights.users.password_hash, USER_HASH_SIZE));
     return span_of(draft->bytes, draft->size);

@@ -5,6 +5,7 @@
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/rights/front_users.h"
+#include "service/users/user_since.h"
 
 /* ---- writing ---- */
 
@@ -63,7 +64,7 @@ void front_acl_save(struct front_call *call, struct buffer *reply)
         return;
     }
     for (uint32_t i = 0; i < rights->users.count; i++) {
-        rights_print_user(&front->text, rights->users.list[i]->name, rights->users.list[i]->text);
+        rights_print_user(&front->text, rights->users.list[i]->name, user_rules(rights->users.list[i]->text));
         front_print(&front->text, "\n");
     }
     if (!can_be_read(front, buffer_span(&front->text), reply))
