@@ -6,7 +6,7 @@
 #include "base/panic.h"
 #include "contract/command.h"
 #include "node/node_admission.h"
-#include "node/node_shards.h"
+#include "node/node_visits.h"
 #include "service/kv/kv_room.h"
 #include "service/kv/tx/tx_words.h"
 
@@ -85,6 +85,11 @@ static const char *hand_in(struct access *access, struct open_ask *open, struct 
     return error;
 }
 
+static bool reaches(const struct access *access, const struct ask *ask)
+{
+    return (ask->visits ? node_visit_group : node_reach_group)(access->node, ask->group);
+}
+
 static bool has_level(struct access *access, const struct ask *ask)
 {
     return ask->level == 0 || known_group_has_level(access, ask->group, ask->level);
@@ -119,8 +124,7 @@ bool ask_begin(struct access *access, const struct ask *ask)
     *open = (struct open_ask){.ask = *ask, .patience = await_begin(access, timeout_ns), .repeats = true};
     memcpy(open->command, ask->command.data, ask->command.size);
     open->ask.command.data = open->command;
-    if (!node_reach_group(access->node, ask->group) || !has_level(access, ask) || !has_room(access, open) ||
-        !is_admitted(access, ask)) {
+    if (!reaches(access, ask) || !has_level(access, ask) || !has_room(access, open) || !is_admitted(access, ask)) {
         enqueue(&access->asks, open);
     } else if (hand_in(access, open, NULL) != NULL) {
         heap_free(access->heap, open);
@@ -227,7 +231,7 @@ static void go_on(struct access *access, struct open_ask *open)
     const char *error = NULL;
     if (open->deferred && directory_is_sharded(node_directory(access->node)))
         (void)route_group_of_command(node_directory(access->node), open->ask.command, &open->ask.group);
-    if (!node_reach_group(access->node, open->ask.group)) {
+    if (!reaches(access, &open->ask)) {
         error = "TRYAGAIN the group is no longer on this node; nothing was executed";
     } else if (needs_admission(&open->ask) && !open->ask.is_wanted(&open->ask)) {
         error = "ERR the client left while the request waited; nothing was executed";
@@ -267,7 +271,7 @@ int64_t ask_next_ns(const struct access *access)
     for (const struct open_ask *open = access->asks.first; open != NULL; open = open->next) {
         const struct patience *patience = &open->patience;
         int64_t due_ns = patience->again_ns > access->now_ns ? patience->again_ns : patience->until_ns;
-        if (!node_reach_group(access->node, open->ask.group))
+        if (!reaches(access, &open->ask))
             return access->now_ns;
         next_ns = due_ns < next_ns ? due_ns : next_ns;
     }

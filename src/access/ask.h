@@ -16,6 +16,7 @@ struct access;
 struct ask {
     uint32_t group;
     bool read;           /* a linearizable read, which needs no entry in the log */
+    bool visits;         /* the group is asked even if the node serves no clients from it (node/node_visits.h) */
     struct span command; /* encoded (contract/command.h), and borrowed for the call that begins the ask */
     uint32_t level;      /* that the group must be known to have (known_group.h); 0: any */
     int64_t timeout_ns;  /* the deadline is so long after the ask begins; 0: the node's request timeout */

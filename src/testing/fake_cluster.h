@@ -10,6 +10,7 @@
 #include "node/node_transfers.h"
 #include "node/remote/remote_marks.h"
 #include "node/shard/shard_leaders.h"
+#include "node/node_visits.h"
 #include "testing/fake_service.h"
 
 const struct directory *node_directory(const struct node *node)
@@ -163,6 +164,11 @@ bool node_hosts(const struct node *node, uint32_t group)
 }
 
 bool node_reach_group(struct node *node, uint32_t group)
+{
+    return node_hosts(node, group);
+}
+
+bool node_visit_group(struct node *node, uint32_t group)
 {
     return node_hosts(node, group);
 }

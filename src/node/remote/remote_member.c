@@ -6,6 +6,7 @@
  * for it. */
 #include "base/array.h"
 #include "node/node_maxmemory.h"
+#include "node/node_visits.h"
 #include "node/remote/remote_internal.h"
 #include "node/remote/remote_rules.h"
 #include "node/succession/succession.h"
@@ -21,14 +22,19 @@ struct remote *remote_find(const struct node *node, uint32_t group)
 
 /* ---- making and dropping ---- */
 
-bool node_reaches_remotely(const struct node *node, uint32_t group)
+static bool may_be_remote(const struct node *node, uint32_t group)
 {
     const struct directory_group *listed = directory_find_number(&node->directory, group);
-    if (listed == NULL || !directory_is_sharded(&node->directory) || !node_can(node)->join_cluster)
+    if (listed == NULL || !node_can(node)->join_cluster)
         return false;
     const struct protocol *protocol = protocol_find(listed->protocol);
     return protocol != NULL && protocol_is_consensus(protocol) && protocol_can(protocol)->serve_outsiders &&
            service_find(listed->service) != NULL;
+}
+
+bool node_reaches_remotely(const struct node *node, uint32_t group)
+{
+    return directory_is_sharded(&node->directory) && may_be_remote(node, group);
 }
 
 bool group_is_heard_from_birth(const struct directory *directory, const struct directory_group *listed)
@@ -337,7 +343,7 @@ bool node_reach_group(struct node *node, uint32_t group)
     if (replica != NULL && (!replica->role->is_fed || replica->stand_in != NULL || !is_being_filled(replica)))
         return true;
     struct remote *remote = remote_find(node, group);
-    if (remote != NULL) {
+    if (remote != NULL && !remote_only_visits(remote)) {
         remote->used_ns = node->now_ns;
         return true;
     }
@@ -347,6 +353,21 @@ bool node_reach_group(struct node *node, uint32_t group)
     if (listed->shard.standing == SHARD_RESERVED && node_is_to_host(node, listed))
         return replica != NULL; /* its twin is about to begin */
     return (replica != NULL ? stand_in_for(replica) : remote_make(node, group)) != NULL || replica != NULL;
+}
+
+bool node_visit_group(struct node *node, uint32_t group)
+{
+    if (node_reach_group(node, group))
+        return true;
+    if (directory_is_sharded(&node->directory) || !may_be_remote(node, group) ||
+        member_level(node->members[0]) < LEVEL_SHARDS ||
+        node_is_to_host(node, directory_find_number(&node->directory, group)))
+        return false;
+    struct remote *remote = remote_find(node, group);
+    if (remote == NULL && (remote = remote_make(node, group)) == NULL)
+        return false;
+    remote->used_ns = node->now_ns;
+    return remote->visits = remotes_of(node)->has_visited = true;
 }
 
 enum node_memory node_group_memory(const struct node *node, uint32_t group)
@@ -387,7 +408,7 @@ static uint8_t awaited_notices(const struct remote *remote)
 {
     const struct node *node = remote->member.node;
     uint8_t awaited = (uint8_t)(node->notices_wanted & ~(remote->wants | remote->excused));
-    if (awaited == 0 || remote->phase == REMOTE_PREPARES)
+    if (awaited == 0 || remote->phase == REMOTE_PREPARES || remote_only_visits(remote))
         return 0;
     const struct directory_group *listed = directory_find_number(&node->directory, remote->member.spec->group);
     return listed != NULL && (listed->prefix_size > 0 || directory_is_shard(listed)) ? awaited : 0;
@@ -459,10 +480,23 @@ static void follow_replica(struct member *replica)
     remote->server = replica->orderer;
 }
 
+/* A node that joins a group which it has visited goes on in the same session. */
+static void follow_visit(struct member *replica)
+{
+    struct remote *remote = remote_find(replica->node, replica->spec->group);
+    if (remote != NULL)
+        replica->stand_in = &remote->member;
+    else if (is_idle(replica) && may_be_remote(replica->node, replica->spec->group))
+        number_from(&replica->lanes[0], remotes_of(replica->node)->next_number);
+}
+
 void remotes_follow(struct node *node)
 {
     struct remotes *remotes = remotes_of(node);
     if (!directory_is_sharded(&node->directory)) {
+        for (uint32_t i = 1; remotes->has_visited && remotes->changes_seen == 0 && i < node->member_count; i++)
+            follow_visit(node->members[i]);
+        remotes->changes_seen = UINT64_MAX;
         remotes->wants_followed = UINT8_MAX;
         return;
     }

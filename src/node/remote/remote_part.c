@@ -100,6 +100,8 @@ static void peer_hint(struct node *node, uint32_t peer, enum peer_state state)
 static void member_made(struct member *member)
 {
     remotes_of(member->node)->changes_seen = 0;
+    if (remotes_of(member->node)->has_visited)
+        node_wake_parts(member->node);
 }
 
 static void view_changed(struct member *member)

@@ -2,7 +2,7 @@
 #include "front/resp/core/front_errand.h"
 #include "front/resp/consistency/consistency.h"
 #include "front/resp/tx/tx.h"
-#include "node/node_shards.h"
+#include "node/node_visits.h"
 
 static struct errand_part part_for(struct heap *heap, uint32_t group)
 {
@@ -120,6 +120,7 @@ static bool part_send(struct connection *connection, struct errand_part *part)
         return false;
     const struct ask ask = {.group = part->group,
                             .read = errand->read,
+                            .visits = errand->visits,
                             .command = command,
                             .timeout_ns = errand->patience_ns,
                             .done = part_done,
@@ -181,7 +182,7 @@ enum front_outcome errand_go_on(struct front_call *call)
     for (struct errand_part *part = errand->parts; part < end; part++) {
         if (part->settled)
             continue;
-        const char *error = node_reach_group(call->front->node, part->group)
+        const char *error = (errand->visits ? node_visit_group : node_reach_group)(call->front->node, part->group)
                                 ? NULL
                                 : front_reach(connection, part->group, (struct span){0});
         if (error != NULL)

@@ -34,6 +34,7 @@ struct errand {
     bool spurns_copies; /* this node's own copies have left a gap */
     bool sharded;       /* the node knew of shards when it began */
     bool gives_up;      /* on a group that does not answer, even if its client waits through outages */
+    bool visits;        /* as in struct ask */
     bool default_waits; /* `default` gets the change only when all others have taken it (shards/all_shards.h) */
     bool has_changed;   /* some groups have answered the change */
     bool shown;         /* monitors have seen the client's command */

@@ -248,7 +248,7 @@ static void a_copy_that_lags_at_a_node_that_is_no_member_does_not_let_a_home_go(
     pass(2000);
     prepare_behind(admin);
     send_to(admin, "GROUP.DROP a");
-    pass_behind(node_request_timeout_ns(node_at(1)) / NS_PER_MS + 500);
+    pass_behind(2 * node_request_timeout_ns(node_at(1)) / NS_PER_MS + 500);
     hears(admin, "-TRYAGAIN the group b does not answer*");
 }
 
@@ -290,6 +290,72 @@ static void any_node_drops_a_group_while_all_are_up(void **state)
     ask(stranger, "GROUP.DROP a", "+OK");
 }
 
+static void a_node_that_is_no_member_sees_an_open_transaction(void **state)
+{
+    (void)state;
+    struct connection *stranger = create_apart(), *holder = connect_to(2), *listener = connect_to(1);
+    ask(listener, "SUBSCRIBE c", "*subscribe*");
+    ask(holder, "TX.BEGIN LEASE 60000;SET a:k v", "+OK +OK");
+    send_to(stranger, "GROUP.DROP a");
+    pass(3000);
+    hears(stranger, "-ERR the group has transactions*");
+    ask(stranger, "GET a:k", "-MOVED *");
+    ask(listener, "SUBSCRIBE d", "*subscribe*");
+    ask(holder, "TX.COMMIT;GET a:k", "+OK $1 v");
+    ask(stranger, "GROUP.DROP a", "+OK");
+    assert_false(connection_closing(listener));
+}
+
+/* The group `a` does not answer. */
+static void ask_in_vain(struct connection *stranger, const char *command, const char *pattern)
+{
+    send_to(stranger, command);
+    pass(node_request_timeout_ns(node_at(1)) / NS_PER_MS + 500);
+    hears(stranger, pattern);
+}
+
+/* Only node 3 has the part that waits for the home. */
+static void a_node_that_hosts_neither_group_does_not_let_a_silent_home_go(void **state)
+{
+    (void)state;
+    struct connection *stranger = create_apart();
+    bench->word = GROUP;
+    bench->lose = is_of_group;
+    begin_in(3, GROUP + 1, 1, TX_FIRST, 0);
+    pass(200);
+    begin_in(3, GROUP + 1, 2, TX_FIRST | TX_PREPARE, GROUP);
+    pass(200);
+    ask_in_vain(stranger, "GROUP.DROP a", "-ERR this node cannot ask the group b*");
+}
+
+/* The group has a session of node 1 by then, whose numbers the new member must not use again. */
+static void join_after_asking(int64_t pause_ms)
+{
+    struct connection *stranger = create_apart(), *holder = connect_to(2);
+    ask(holder, "TX.BEGIN LEASE 60000;SET a:k v", "+OK +OK");
+    send_to(stranger, "GROUP.DROP a");
+    pass(3000);
+    hears(stranger, "-ERR the group has transactions*");
+    ask(holder, "TX.COMMIT", "+OK");
+    pass(pause_ms);
+    ask(holder, "MEMBER.PLAN a 1,2,3 K 1", "+*");
+    pass(5000);
+    ask(stranger, "INCR a:n;INCR a:n;INCR a:n;GET a:k", ":1 :2 :3 $1 v");
+    assert_int_equal(node_at(1)->remote_count, 0);
+}
+
+static void a_node_joins_a_group_that_it_has_just_asked(void **state)
+{
+    (void)state;
+    join_after_asking(0);
+}
+
+static void a_node_joins_a_group_that_it_asked_long_ago(void **state)
+{
+    (void)state;
+    join_after_asking(15000);
+}
+
 static void cut_from_node_1(uint32_t id)
 {
     node_peer_lost(node_at(1), id);
@@ -306,15 +372,15 @@ static void a_node_that_cannot_see_a_partner_does_not_let_a_home_go(void **state
     pass(200);
     begin_in(3, GROUP + 1, 2, TX_FIRST | TX_PREPARE, GROUP);
     pass(200);
-    ask(partner, "GROUP.DROP a", "-ERR transaction 3-9-2 is in doubt*");
+    ask_in_vain(partner, "GROUP.DROP a", "-ERR transaction 3-9-2 is in doubt*");
     cut_from_node_1(3);
-    ask(stranger, "GROUP.DROP a", "-ERR this node cannot ask the group b*");
+    ask_in_vain(stranger, "GROUP.DROP a", "-ERR this node cannot ask the group b*");
     bench_connect(bench, 1, 3);
     cut_from_node_1(2);
     pass(200);
-    ask(stranger, "GROUP.DROP a", "-ERR this node cannot ask the group b*");
+    ask_in_vain(stranger, "GROUP.DROP a", "-ERR this node cannot ask the group b*");
     ask(partner, "TX.RESOLVE 3-9-2 ABORT", ":1");
-    ask(stranger, "GROUP.DROP a FORCE", "+OK");
+    ask_in_vain(stranger, "GROUP.DROP a FORCE", "+OK");
     bench_connect(bench, 1, 2);
 }
 
@@ -330,6 +396,10 @@ int main(void)
         cmocka_unit_test_teardown(a_copy_that_lags_does_not_let_a_home_go, tear_down),
         cmocka_unit_test_teardown(a_copy_that_lags_at_a_node_that_is_no_member_does_not_let_a_home_go, tear_down),
         cmocka_unit_test_teardown(any_node_drops_a_group_while_all_are_up, tear_down),
+        cmocka_unit_test_teardown(a_node_that_is_no_member_sees_an_open_transaction, tear_down),
+        cmocka_unit_test_teardown(a_node_that_hosts_neither_group_does_not_let_a_silent_home_go, tear_down),
+        cmocka_unit_test_teardown(a_node_joins_a_group_that_it_has_just_asked, tear_down),
+        cmocka_unit_test_teardown(a_node_joins_a_group_that_it_asked_long_ago, tear_down),
         cmocka_unit_test_teardown(a_node_that_cannot_see_a_partner_does_not_let_a_home_go, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,7 +8,7 @@
 #include "front/resp/tx/outside.h"
 #include "node/capabilities.h"
 #include "node/node_leadership.h"
-#include "node/node_shards.h"
+#include "node/node_visits.h"
 
 static const int64_t DROP_PATIENCE_NS = 1500 * NS_PER_MS; /* for those that end by themselves */
 
@@ -379,15 +379,16 @@ static bool runs_elsewhere(struct node *node, uint32_t group)
 }
 
 /* Without shards a node can ask only the groups that it hosts. Returns the refusal if it misses a partner, or NULL.
- * Two groups that both run end their transactions by themselves, and any node must be able to drop one of them. */
-static const char *partner_out_of_reach(struct front *front, uint32_t group)
+ * Two groups that both run end their transactions by themselves, and any node must be able to drop one of them. A group
+ * that `was_visited` in vain does not run. */
+static const char *partner_out_of_reach(struct front *front, uint32_t group, bool was_visited)
 {
     const struct directory *directory = node_directory(front->node);
     const struct directory_group *dropped = directory_find_number(directory, group);
     bool may_have_level = !node_can(front->node)->see_levels || known_group_has_level(&front->access, 0, LEVEL_SHARDS);
     if (dropped == NULL || !front_group_has_keys(dropped) || !may_have_level)
         return NULL;
-    bool runs = runs_elsewhere(front->node, group);
+    bool runs = !was_visited && runs_elsewhere(front->node, group);
     for (uint32_t i = 0; i < directory->count; i++) {
         const struct directory_group *other = &directory->groups[i];
         if (!may_be_partner(front->node, group, other) || node_reach_group(front->node, other->number) ||
@@ -423,7 +424,8 @@ static enum front_outcome partners_asked(struct front_call *call)
     }
     if (silent != NULL && !is_forced(call))
         return refuse_for_silence(call, silent->group);
-    const char *gap = is_forced(call) ? NULL : partner_out_of_reach(call->front, errand->parts[0].group);
+    const char *gap = is_forced(call) ? NULL
+                                      : partner_out_of_reach(call->front, errand->parts[0].group, errand->visits);
     if (gap != NULL)
         return front_group_error(call, gap);
     front_control *drop = errand->afterwards;
@@ -546,6 +548,7 @@ enum front_outcome tx_before_drop(struct front_call *call, uint32_t group, front
     bool has_keys = front_group_has_keys(directory_find_number(node_directory(call->front->node), group));
     bool asks = may_be_asked(call->front, group);
     bool is_elsewhere = has_keys && !node_hosts(call->front->node, group);
+    bool visits = !asks && is_elsewhere && node_visit_group(call->front->node, group);
     if (!asks && !is_elsewhere)
         return check_here(call, group, false, drop);
     if (!errand_begin(call->connection, &group, 1))
@@ -554,7 +557,10 @@ enum front_outcome tx_before_drop(struct front_call *call, uint32_t group, front
     errand->afterwards = drop;
     errand->patience_ns = DROP_PATIENCE_NS;
     errand->gives_up = true; /* a group that is lost for good must be able to go */
-    if (!asks)               /* a node that is no member cannot tell whether the group is lost */
+    errand->visits = visits;
+    if (visits) /* such a node has never looked for tokens, and programs rely on that */
+        return ask_to_close(call, drop_closed);
+    if (!asks) /* a node that is no member cannot tell whether the group is lost */
         return check_here(call, group, true, ask_partners);
     return ask_to_close(call, has_keys && !is_forced(call) ? closed_for_search : drop_closed);
 }
