@@ -93,6 +93,12 @@ void route_mqtt_add(const struct front *front, const struct broker_step *step)
 }
 
 /* The client's identifier is no UTF-8, so no real client can take its session. */
+bool route_mqtt_client(struct buffer *out, struct span route, struct span filter)
+{
+    return buffer_append(out, "route ", strlen("route ")) && buffer_append(out, route.data, route.size) &&
+           buffer_append(out, "\xff", 1) && buffer_append(out, filter.data, filter.size);
+}
+
 uint64_t route_mqtt_connect(struct route_runner *runner, struct span filter)
 {
     struct front *front = runner->front;
@@ -105,9 +111,7 @@ uint64_t route_mqtt_connect(struct route_runner *runner, struct span filter)
                 .heap = front->heap, .node = front->node, .door = broker->door, .now_ns = front->now_ns},
             broker->protocol, &(struct broker_listener){.context = front, .event = on_event, .lost = on_loss});
     struct buffer client = {.heap = front->heap};
-    bool connects = routes_of(front)->link != NULL && buffer_append(&client, "route ", strlen("route ")) &&
-                    buffer_append(&client, runner->route.name.data, runner->route.name.size) &&
-                    buffer_append(&client, "\xff", 1) && buffer_append(&client, filter.data, filter.size);
+    bool connects = routes_of(front)->link != NULL && route_mqtt_client(&client, runner->route.name, filter);
     if (connects)
         route_mqtt_add(front, &(struct broker_step){.kind = BROKER_CONNECT,
                                                     .connection = ++routes_of(front)->link_connections,

@@ -92,8 +92,7 @@ static void the_limit_on_unread_output_does_not_stop_a_route(void **state)
 static struct connection *found_with_reader(void)
 {
     struct connection *client = found_with_small_limits();
-    ask(client, "ROUTE.SET in FROM MQTT t TO STREAM s", "+OK");
-    pass(2000);
+    ask_new_broker(client, "ROUTE.SET in FROM MQTT t TO STREAM s", "+OK");
     return client;
 }
 

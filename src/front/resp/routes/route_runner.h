@@ -188,6 +188,8 @@ extern const struct route_kind_of_end route_ends[ROUTE_KIND_COUNT];
 
 struct broker_step;
 
+/* Appends the identifier of a route's session. False: the heap is full. */
+bool route_mqtt_client(struct buffer *out, struct span route, struct span filter);
 /* With an empty filter, as a publisher. Returns the new connection, or 0. */
 uint64_t route_mqtt_connect(struct route_runner *runner, struct span filter);
 void route_mqtt_add(const struct front *front, const struct broker_step *step);

@@ -39,8 +39,7 @@ static void a_restart_does_not_repeat_the_deletion_of_an_earlier_route(void **st
 {
     (void)state;
     struct connection *client = found();
-    ask(client, "SET route:in text;ROUTE.SET in FROM MQTT t TO STREAM s", "+OK +OK");
-    pass(2000);
+    ask_new_broker(client, "SET route:in text;ROUTE.SET in FROM MQTT t TO STREAM s", "+OK +OK");
     fill_log(client);
     ask(client, "ROUTE.DEL in", ":1");
     fill_log(client);
@@ -74,8 +73,7 @@ static void deleting_a_route_ends_its_session_although_its_inbox_refuses_message
 {
     (void)state;
     struct connection *client = found();
-    ask(client, "SET route:in text;ROUTE.SET in FROM MQTT t TO STREAM s", "+OK +OK");
-    pass(2000);
+    ask_new_broker(client, "SET route:in text;ROUTE.SET in FROM MQTT t TO STREAM s", "+OK +OK");
     ask(client, "ROUTE.SET out FROM QUEUE q TO MQTT t;QUEUE.PUT q one", "+OK :1");
     pass(1500);
     assert_int_equal(broker_now().queued, 1);
@@ -90,8 +88,7 @@ static void a_message_is_not_repeated_after_the_one_before_it_was_turned_away(vo
     (void)state;
     char put[80];
     struct connection *client = found();
-    ask(client, "ROUTE.SET in FROM MQTT t TO STREAM s;ROUTE.SET out FROM QUEUE q TO MQTT t", "+OK +OK");
-    pass(2000);
+    ask_new_broker(client, "ROUTE.SET in FROM MQTT t TO STREAM s;ROUTE.SET out FROM QUEUE q TO MQTT t", "+OK +OK");
     struct route_runner *in = routes_of(leader_front())->runners;
     while (in->route.source.kind != ROUTE_MQTT)
         in = in->next;
@@ -118,8 +115,7 @@ static void a_serial_from_elsewhere_turns_away_no_message_that_is_sent_again(voi
 {
     (void)state;
     struct connection *client = found();
-    ask(client, "SET route:in text;ROUTE.SET in FROM MQTT t TO STREAM s", "+OK +OK");
-    pass(2000);
+    ask_new_broker(client, "SET route:in text;ROUTE.SET in FROM MQTT t TO STREAM s", "+OK +OK");
     ask(client, "ROUTE.SET out FROM QUEUE q TO MQTT t;QUEUE.PUT q one;QUEUE.PUT q two", "+OK :1 :2");
     pass(1500);
     assert_int_equal(broker_now().queued, 2);
@@ -135,7 +131,7 @@ static void the_inbox_of_another_source_does_not_vouch_for_a_message(void **stat
 {
     (void)state;
     struct connection *client = found();
-    ask(client, "SET route:in text;ROUTE.SET in FROM MQTT + TO STREAM s", "+OK +OK");
+    ask_new_broker(client, "SET route:in text;ROUTE.SET in FROM MQTT + TO STREAM s", "+OK +OK");
     ask(client, "ROUTE.SET other FROM MQTT u TO STREAM others", "+OK");
     pass(2000);
     ask(client, "ROUTE.SET t FROM QUEUE t TO MQTT t;QUEUE.PUT t one", "+OK :1");
@@ -158,8 +154,7 @@ static void only_a_route_that_remains_creates_the_dropped_broker_again(void **st
     pass(7000);
     ask(client, "GROUP.INFO mqtt", "-ERR there is no group*");
     assert_int_equal(routes_next_ns(leader_front()), INT64_MAX);
-    ask(client, "ROUTE.SET in FROM MQTT t TO STREAM s;ROUTE.SET out FROM QUEUE q TO MQTT t", "+OK +OK");
-    pass(2000);
+    ask_new_broker(client, "ROUTE.SET in FROM MQTT t TO STREAM s;ROUTE.SET out FROM QUEUE q TO MQTT t", "+OK +OK");
     ask(client, "GROUP.DROP mqtt FORCE", "+OK");
     pass(4000);
     ask(client, "QUEUE.PUT q one", ":1");
@@ -172,8 +167,7 @@ static void a_message_of_a_new_broker_is_not_taken_for_one_of_the_dropped_broker
 {
     (void)state;
     struct connection *client = found();
-    ask(client, "ROUTE.SET in FROM MQTT t TO STREAM s;ROUTE.SET out FROM QUEUE q TO MQTT t", "+OK +OK");
-    pass(2000);
+    ask_new_broker(client, "ROUTE.SET in FROM MQTT t TO STREAM s;ROUTE.SET out FROM QUEUE q TO MQTT t", "+OK +OK");
     ask(client, "QUEUE.PUT q one", ":1");
     pass(1000);
     ask(client, "XLEN s;GROUP.DROP mqtt FORCE", ":1 +OK");
@@ -187,8 +181,7 @@ static void a_careless_drop_of_the_broker_loses_no_message(void **state)
 {
     (void)state;
     struct connection *client = found();
-    ask(client, "SET route:in text;ROUTE.SET in FROM MQTT t TO STREAM s", "+OK +OK");
-    pass(2000);
+    ask_new_broker(client, "SET route:in text;ROUTE.SET in FROM MQTT t TO STREAM s", "+OK +OK");
     ask(client, "ROUTE.SET out FROM QUEUE q TO MQTT t;QUEUE.PUT q one", "+OK :1");
     pass(1000);
     assert_int_equal(broker_now().queued, 1);
@@ -219,6 +212,51 @@ static void routes_do_not_keep_another_group_of_the_brokers_name(void **state)
     ask(client, "GROUP.DROP mqtt", "+OK");
 }
 
+static bool is_of_broker(struct bench *network, const struct header *header)
+{
+    (void)network;
+    return header->group == 1;
+}
+
+/* Node 3 has no copy of the broker. */
+static void route_set_returns_when_the_route_has_subscribed(void **state)
+{
+    (void)state;
+    prepare(0);
+    for (uint32_t id = 1; id <= NODES; id++)
+        bench_machine(bench, id)->options.seed = id;
+    struct connection *admin = found_as_prepared();
+    ask(admin, "GROUP.CREATE mqtt PROTOCOL raft SERVICE broker K 0 MEMBERS 1,2", "+OK");
+    pass(2000);
+    for (uint32_t id = 1; id <= NODES; id++) {
+        char command[64];
+        snprintf(command, sizeof command, "ROUTE.SET in%u FROM MQTT t/%u TO STREAM s", id, id);
+        struct connection *client = connect_to(id);
+        bench->lose = is_of_broker;
+        ask(client, command, "");
+        bench->lose = NULL;
+        for (int waits = 0; connection_output(client).size == 0; waits++) {
+            assert_true(waits < 300);
+            pass(10);
+        }
+        hears(client, "+OK");
+        assert_int_equal(broker_now().subscriptions, id);
+    }
+}
+
+static void a_route_is_set_although_the_broker_is_down(void **state)
+{
+    (void)state;
+    struct connection *client = found();
+    bench->lose = is_of_broker;
+    send_to(client, "ROUTE.SET in FROM MQTT t TO STREAM s;ROUTE.SET in FROM MQTT # TO MQTT t");
+    pass(3 * node_request_timeout_ns(node_at(1)) / NS_PER_MS);
+    hears(client, "+OK -ERR this route would close a cycle*");
+    bench->lose = NULL;
+    pass(5000);
+    assert_int_equal(broker_now().subscriptions, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -233,6 +271,8 @@ int main(void)
         cmocka_unit_test_teardown(a_careless_drop_of_the_broker_loses_no_message, tear_down),
         cmocka_unit_test_teardown(only_routes_with_mqtt_at_an_end_keep_the_broker, tear_down),
         cmocka_unit_test_teardown(routes_do_not_keep_another_group_of_the_brokers_name, tear_down),
+        cmocka_unit_test_teardown(route_set_returns_when_the_route_has_subscribed, tear_down),
+        cmocka_unit_test_teardown(a_route_is_set_although_the_broker_is_down, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -54,6 +54,10 @@ static inline struct connection *found(void)
     return found_as_prepared();
 }
 
+/* For a ROUTE.SET that waits until the broker's group has been created and has a leader. */
+#define ask_new_broker(connection, commands, pattern)                                                                  \
+    (send_to(connection, commands), pass(2000), hears(connection, pattern))
+
 static inline struct front *leader_front(void)
 {
     return fronts[node_group_leader(bench_machine(bench, 1)->node, 0)];

@@ -1,0 +1,90 @@
+/* ROUTE.SET with MQTT as its source (routes.h).
+ *
+ * The route may run at another node, so this one asks the broker until the route's session has its subscription. The
+ * route is set by then, so the reply is OK even if the broker does not tell in time, or is below LEVEL_FLEETS. */
+#include "access/broker_link.h"
+#include "base/time.h"
+#include "front/resp/core/front_errand.h"
+#include "front/resp/core/front_text.h"
+#include "front/resp/routes/route_runner.h"
+#include "node/node_visits.h"
+#include "service/broker/broker_wire.h"
+
+enum { NAME = 1, SOURCE_KIND = 3, SOURCE = 4 }; /* places of arguments */
+enum { LOOK_AGAIN_MS = 5, PATIENCE_TIMEOUTS = 2 };
+
+static enum front_outcome reply_ok(struct front_call *call)
+{
+    connection_answer_new(call->connection, span_string("+OK\r\n"));
+    return FRONT_DONE;
+}
+
+/* `session` is the reply to MQTT.SESSION. */
+static bool has_subscription(struct span session)
+{
+    for (struct span rest = resp_elements(session), field; (field = resp_bulk(resp_next(&rest))).size > 0;) {
+        struct span value = resp_next(&rest);
+        if (front_same(field, "subscriptions"))
+            return !span_equal(value, span_string(":0\r\n"));
+    }
+    return false;
+}
+
+static front_control look;
+
+static enum front_outcome look_later(struct front_call *call)
+{
+    call->connection->errand->then = look;
+    return front_postpone(call->connection,
+                          front_clock_ns(call->front, call->front->now_ns) + LOOK_AGAIN_MS * NS_PER_MS);
+}
+
+static enum front_outcome looked(struct front_call *call)
+{
+    const struct errand_part *part = &call->connection->errand->parts[0];
+    struct span answer = buffer_span(&part->answer);
+    return (part->reached && answer.data[0] == '-') || has_subscription(answer) ? reply_ok(call) : look_later(call);
+}
+
+static enum front_outcome look(struct front_call *call)
+{
+    struct connection *connection = call->connection;
+    struct front *front = call->front;
+    const struct directory_group *broker = directory_find(node_directory(front->node), span_string(BROKER_GROUP));
+    if (front_clock_ns(front, front->now_ns) >= connection->errand->until_ns ||
+        (broker != NULL && strcmp(broker->service, BROKER_SERVICE) != 0))
+        return reply_ok(call);
+    if (broker == NULL || !node_visit_group(front->node, broker->number))
+        return look_later(call);
+    struct buffer *client = &connection->errand->kept, *command = &connection->errand->command;
+    buffer_clear(client);
+    buffer_clear(command);
+    if (!route_mqtt_client(client, call_argument(call, NAME), call_argument(call, SOURCE)) ||
+        !access_compose(command, BROKER_OP_SESSION, (struct span[]){buffer_span(client)}, 1))
+        return reply_ok(call);
+    connection->errand->parts[0].group = broker->number;
+    buffer_clear(&connection->errand->parts[0].answer);
+    return errand_ask(call, true, looked);
+}
+
+static enum front_outcome stored(struct front_call *call)
+{
+    struct errand *errand = call->connection->errand;
+    struct span answer = buffer_span(&errand->parts[0].answer);
+    if (answer.data[0] == '-')
+        return front_refuse_with(call, front_explain_unknown(answer));
+    errand->until_ns = front_clock_ns(call->front, call->front->now_ns) + PATIENCE_TIMEOUTS * errand->patience_ns;
+    errand->visits = errand->gives_up = true;
+    return look(call);
+}
+
+enum front_outcome routes_take_set(struct front_call *call)
+{
+    if (call->spec->op != OP_ROUTE_SET || !front_same(call_argument(call, SOURCE_KIND), "mqtt") ||
+        call->front->options.broker == NULL)
+        return FRONT_PASSED;
+    if (!errand_begin(call->connection, &(uint32_t){0}, 1))
+        return FRONT_STALL;
+    (void)front_encode_call(&call->connection->errand->command, call);
+    return errand_ask(call, false, stored);
+}
