@@ -196,7 +196,8 @@ class Site:
                 steps = found[-1][2][line.strip()] = []
         if not result.stdout:
             return [("no answer", result.stderr, {})]
-        assert result.returncode == any(name != "crossing-prefix" for name, _, _ in found), self.said
+        hints = ("crossing-prefix", "small-group")
+        assert result.returncode == any(name not in hints for name, _, _ in found), self.said
         return found
 
     def await_only(self, *names):

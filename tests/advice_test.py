@@ -414,6 +414,16 @@ def transactions_cross_shards(site):
 
 
 @case
+def the_cluster_outgrows_a_group(site):
+    one, = site.start(1)
+    one.insist("GROUP.CREATE", "orders", "PROTOCOL", "raft", done=lambda: "orders" in str(ask(one.port, "GROUP.LIST")))
+    change(site, "shard", "split", "--into", 1)
+    for number in 2, 3:
+        join(site, number)
+    site.follow("small-group", "three members", "group orders")
+
+
+@case
 def one_zone_has_a_quorum(site):
     for number, zone in enumerate("aabc", 1):
         site[number].configure(zone=zone)

@@ -112,4 +112,4 @@ const struct subcommand cli_doctor = {
     .about =
         "Examines every node, and tries a read in every group that is not idle. It names causes rather than their\n"
         "symptoms, the most urgent first, each with the commands that mend it. It changes nothing. The exit status\n"
-        "is 0 if nothing is wrong, else 1. A hint, which says how the cluster could be faster, does not change it."};
+        "is 0 if nothing is wrong, else 1. A hint, which says how the cluster could be better, does not change it."};

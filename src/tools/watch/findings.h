@@ -60,13 +60,14 @@
     X(DNS_WITHOUT_NAMES, "dns-without-names", "setting", "warning")                                                    \
     X(RECORDING, "recording", "setting", "warning")                                                                    \
     X(TMPFS, "data-on-tmpfs", "setting", "warning") \
+    X(SMALL_GROUP, "small-group", "small-group", "hint") \
     X(CROSSING_PREFIX, "crossing-prefix", "crossing-prefix", "hint")
 #define FINDING_ENUM(id, name, kind, severity) FINDING_##id,
 enum finding { FINDINGS(FINDING_ENUM) FINDING_COUNT };
 
 const char *finding_kind(enum finding finding);
 const char *finding_severity(enum finding finding);
-/* How many of the findings are not hints. A hint says how a sound cluster could be faster. */
+/* How many of the findings are not hints. A hint says how a sound cluster could be faster or safer. */
 size_t findings_count_faults(const json_t *findings);
 
 /* An array of {name, kind, severity, node, what, advice, remedies, variables} in the order above; remedies.h describes

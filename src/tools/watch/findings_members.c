@@ -4,6 +4,7 @@
 
 #include "tools/watch/quorums.h"
 #include "tools/watch/remedies.h"
+#include "tools/watch/shard_rows.h"
 #include "tools/watch/survey.h"
 #include "tools/watch/tally.h"
 #include "contract/level.h"
@@ -213,12 +214,23 @@ static bool is_made_by_cluster(const json_t *group)
            (strcmp(name, "mqtt") == 0 && strcmp(service, BROKER_SERVICE) == 0);
 }
 
+/* An operator's group that still has its first members, in a cluster that has not. They may have been chosen on
+ * purpose. */
+static bool may_be_outgrown(const struct exam *exam, const json_t *group)
+{
+    const struct protocol *protocol = protocol_find(figure_text(group, "protocol"));
+    return figure_holds(figure_find(exam->groups, "group", 0), "instance") && !figure_holds(group, "instance") &&
+           protocol != NULL && protocol_is_consensus(protocol) &&
+           figure_find(shards_listed(exam->nodes), "group", figure_id(group, "group")) == NULL;
+}
+
 /* The balancer gives new nodes votes and shards, so no `learner` reminds the operator of the other groups. */
 static void look_at_growth(const struct exam *exam, const json_t *group)
 {
     const json_t *members = figure_at(group, "member_ids");
     size_t count = json_array_size(members);
-    if (!is_made_by_cluster(group) || count == 0 || json_array_size(figure_at(group, "planned_ids")) > 0)
+    bool is_own = !is_made_by_cluster(group);
+    if ((is_own && !may_be_outgrown(exam, group)) || count == 0 || json_array_size(figure_at(group, "planned_ids")) > 0)
         return;
     json_t *come = json_array();
     FOR_EACH (id, default_members(exam))
@@ -227,10 +239,10 @@ static void look_at_growth(const struct exam *exam, const json_t *group)
             json_array_append(come, id);
     if (count < MASKING_MEMBERS && count + json_array_size(come) == MASKING_MEMBERS) {
         const char *name = figure_text(group, "name");
-        struct advice advice = {exam, finding_add(exam, FINDING_UNFINISHED_CHANGE, id_in(json_array_get(members, 0)),
+        struct advice advice = {exam, finding_add(exam, is_own ? FINDING_SMALL_GROUP : FINDING_UNFINISHED_CHANGE,
+                                                  id_in(json_array_get(members, 0)),
                                                   "group %s is only on %s, so it tolerates no failure\nThe balancer "
-                                                  "adds new nodes only to default and the shards. `lockstep member "
-                                                  "list` shows whether your own groups need them too.",
+                                                  "adds new nodes only to default and the shards.",
                                                   name, tally_nodes(members).text)};
         remedy_begin(advice, "To give it three members");
         step_lockstep(advice, phrase_of("member add %s --group %s", tally_ids(come, " ").text, name).text);

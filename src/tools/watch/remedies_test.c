@@ -256,6 +256,34 @@ static void a_service_must_grow_with_a_sharded_cluster(void **state)
     json_decref(nodes);
 }
 
+static void tell_instance(json_t *nodes, uint32_t group, int instance)
+{
+    FOR_EACH (node, nodes)
+        if (figure_find(figure_at(node, "groups"), "group", group) != NULL)
+            json_object_set_new(figure_find(figure_at(node, "groups"), "group", group), "instance",
+                                json_integer(instance));
+}
+
+static void an_own_group_that_the_cluster_has_outgrown_gets_a_hint(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(3, "[1,2,3]");
+    add_group(nodes, 1, "[1]");
+    tell(nodes, 1, "{\"shards\": []}");
+    json_object_set_new(json_array_get(figure_at(json_array_get(nodes, 0), "groups"), 0), "applied", json_integer(1));
+    tell_instance(nodes, 0, 1);
+    assert_true(advises(nodes, "member add 2 3 --group g1"));
+    json_t *findings = findings_of(nodes);
+    assert_int_equal(findings_count_faults(findings), 0);
+    json_decref(findings);
+    tell(nodes, 1, "{\"shards\": [{\"group\": 1}]}"); /* the balancer sees to it */
+    assert_false(advises(nodes, "member add"));
+    tell(nodes, 1, "{\"shards\": []}");
+    tell_instance(nodes, 1, 1); /* an operator has changed its members */
+    assert_false(advises(nodes, "member add"));
+    json_decref(nodes);
+}
+
 static void only_a_node_that_can_hand_over_is_taken_over(void **state)
 {
     (void)state;
@@ -399,6 +427,7 @@ int main(void)
         cmocka_unit_test(a_dead_follower_is_replaced_if_a_group_needs_it),
         cmocka_unit_test(a_replica_is_replaced_by_a_replica),
         cmocka_unit_test(a_service_must_grow_with_a_sharded_cluster),
+        cmocka_unit_test(an_own_group_that_the_cluster_has_outgrown_gets_a_hint),
         cmocka_unit_test(only_a_node_that_can_hand_over_is_taken_over),
         cmocka_unit_test(only_the_change_in_question_is_cancelled),
         cmocka_unit_test(an_unknown_directory_is_not_emptied),
