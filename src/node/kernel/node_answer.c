@@ -178,6 +178,14 @@ static void answer_all(struct member *member, struct lane *lane)
     }
 }
 
+void member_updates_end_at(struct member *member, uint64_t last_executed)
+{
+    struct lane *lane = &member->lanes[0];
+    for (uint64_t place = lane->bundles_head; place != lane->bundles_tail; place++)
+        if (lane_bundle(lane, place)->first > last_executed)
+            lane_bundle(lane, place)->handed = 0;
+}
+
 void member_requests_drop(struct member *member)
 {
     parts_on_member(member, MEMBER_DEPARTS);

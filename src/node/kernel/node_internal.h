@@ -188,6 +188,8 @@ void member_requests_expire(struct member *member);
 void member_answers_from_sessions(struct member *member);
 /* Answers all its requests with an error, because their group has been dropped. */
 void member_requests_drop(struct member *member);
+/* For MEMBER_DEPARTS: no update with a higher number has had an effect, so that error can be a refusal for those. */
+void member_updates_end_at(struct member *member, uint64_t last_executed);
 int64_t member_requests_next_ns(const struct member *member);
 void member_count_answer(struct member *member, const struct effect_reply *reply);
 void member_submit_tick(struct member *member);

@@ -322,7 +322,7 @@ static void wind_up(const struct drive *drive)
     bool has_retired = driver->stage == DRIVER_SAID_RETIRE;
     driver->stage = DRIVER_LOOKS;
     if (has_retired) {
-        say(drive, 0, OP_TRANSFER_LIST, (struct transfer_words){.verb = TRANSFER_VERB_DROP, .group = driver->group});
+        driver_say_drop(drive->member, driver, drive->state->retired);
         driver->empty_since_ns = drive->node->now_ns;
     } else if (is_unlisted(&drive->node->directory, drive->state)) {
         say(drive, driver->group, OP_TRANSFER_END, (struct transfer_words){.count = drive->state->decided});

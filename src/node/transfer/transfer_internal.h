@@ -4,10 +4,11 @@
  * step after the other, and after any failure it looks at the group's state again. Another leader does the same, so a
  * transfer ends whichever nodes die.
  *
- *     transfer_part.c   where the kernel and the fronts call; which groups need a driver
- *     driver.c          saying a step, and hearing its answer
- *     driver_steps.c    which step is next
- *     transfer_lost.c   a cluster of one that has lost the records of a transfer */
+ *     transfer_part.c     where the kernel and the fronts call; which groups need a driver
+ *     driver.c            saying a step, and hearing its answer
+ *     driver_steps.c      which step is next
+ *     transfer_dropped.c  writes that are under way when their shard is dropped
+ *     transfer_lost.c     a cluster of one that has lost the records of a transfer */
 #ifndef LOCKSTEP_NODE_TRANSFER_TRANSFER_INTERNAL_H
 #define LOCKSTEP_NODE_TRANSFER_TRANSFER_INTERNAL_H
 
@@ -56,6 +57,12 @@ struct driver {
     char trouble[TROUBLE_SIZE];
 };
 
+/* Of this node's updates, that shard has executed none with a higher number. */
+struct retired_shard {
+    uint32_t group;
+    uint64_t last_executed;
+};
+
 struct transfers {
     uint64_t changes_seen; /* node_group_changes */
     bool looks;            /* a group may have come to need a driver */
@@ -63,6 +70,8 @@ struct transfers {
     uint32_t rounds;
     uint32_t count, capacity;
     struct driver *drivers;
+    uint32_t retired_count, retired_capacity;
+    struct retired_shard *retired;
 };
 
 static inline struct transfers *transfers_of(const struct node *node)
@@ -86,6 +95,13 @@ void driver_hear_answer(void *node, uint64_t cookie, const struct answer *answer
 /* Does this node lead that group, and has the group something to do? */
 bool member_needs_driver(const struct member *member);
 void driver_go_on(struct member *member, struct driver *driver);
+
+/* transfer_dropped.c */
+/* Asks `default` to drop the member's shard. `has_retired`: this copy has executed TRANSFER_RETIRE. */
+void driver_say_drop(struct member *member, struct driver *driver, bool has_retired);
+/* node_part.before_deliver, which takes nothing; and MEMBER_DEPARTS. */
+bool transfers_see_drops(struct member *member, const struct effect_deliver *deliver, struct span bytes);
+void transfers_spare_unexecuted(struct member *member);
 
 /* transfer_lost.c */
 static inline bool transfers_must_check_loss(const struct node *node)

@@ -220,8 +220,11 @@ const struct node_part transfer_part = {
     .member_check = member_check,
     .node_state_size = sizeof(struct transfers),
     .on_node = {[NODE_MADE] = made, [TURN_RECEIVED] = turn},
-    .on_member = {[MEMBER_VIEW_CHANGED] = look_again, [MEMBER_LOADED] = look_again},
+    .on_member = {[MEMBER_VIEW_CHANGED] = look_again,
+                  [MEMBER_LOADED] = look_again,
+                  [MEMBER_DEPARTS] = transfers_spare_unexecuted},
     .next_ns = next_ns,
     .idle_until_ns = idle_until_ns,
+    .before_deliver = transfers_see_drops,
     .after_bundle = after_bundle,
 };

@@ -480,12 +480,9 @@ static bool is_for_third(struct bench *network, const struct header *header)
     return network->receiver == 3;
 }
 
-static void a_read_goes_on_when_its_shard_turns_out_to_be_dropped(void **state)
+/* Node 3 hears nothing until the shard of "a" is gone. */
+static void merge_and_drop_without_third(void)
 {
-    (void)state;
-    struct connection *client = connect_to(3);
-    make_two_shards();
-    ask(writer, "SET a 1", "+OK");
     const struct transfer_request request = merger();
     char why[NODE_WHY_SIZE];
     bench->lose = is_for_third;
@@ -496,9 +493,53 @@ static void a_read_goes_on_when_its_shard_turns_out_to_be_dropped(void **state)
     }
     assert_null(directory_find_number(directory_at(1), route_group_of_key(directory_at(3), span_string("a"))));
     bench->lose = NULL;
+}
+
+static void a_read_goes_on_when_its_shard_turns_out_to_be_dropped(void **state)
+{
+    (void)state;
+    struct connection *client = connect_to(3);
+    make_two_shards();
+    ask(writer, "SET a 1", "+OK");
+    merge_and_drop_without_third();
     send_to(client, "GET a");
     pass(3000);
     hears(client, "$1 1");
+}
+
+/* Node 3 has no copy of the shard, so it still believes that it knows the leader. */
+static struct connection *write_as_guest(void)
+{
+    struct connection *client = connect_to(3);
+    move(0, 0, 0, SLOT_COUNT);
+    begin(upper_half_without_third());
+    end();
+    ask(client, "CONFIG SET outage wait;INCR a", "+OK :1");
+    return client;
+}
+
+static void a_write_goes_on_when_its_shard_turns_out_to_be_dropped(void **state)
+{
+    (void)state;
+    struct connection *client = write_as_guest();
+    merge_and_drop_without_third();
+    send_to(client, "INCR a;INCR a");
+    pass(3000);
+    hears(client, ":2 :3");
+}
+
+static void a_write_that_a_dropped_shard_has_executed_is_not_repeated(void **state)
+{
+    (void)state;
+    struct connection *client = write_as_guest();
+    bench->lose = is_for_third;
+    send_to(client, "INCR a");
+    pass(50);
+    ask(writer, "GET a", "$1 2");
+    merge_and_drop_without_third();
+    pass(3000);
+    hears(client, "-INDETERMINATE the group was dropped*");
+    ask(client, "GET a", "$1 2");
 }
 
 static void group_split_begins_a_transfer(void **state)
@@ -615,6 +656,8 @@ int main(void)
         WITH(a_script_without_keys_finds_the_shard_of_a_prefix),
         WITH(a_token_stays_with_the_first_key),
         WITH(a_read_goes_on_when_its_shard_turns_out_to_be_dropped),
+        WITH(a_write_goes_on_when_its_shard_turns_out_to_be_dropped),
+        WITH(a_write_that_a_dropped_shard_has_executed_is_not_repeated),
         WITH(group_split_begins_a_transfer),
         WITH(listeners_and_waiters_outlast_a_merge),
         WITH(a_session_does_not_read_a_giver_from_before_the_transfer),
