@@ -14,17 +14,20 @@
 #include "base/error.h"
 #include "base/panic.h"
 #include "lab/world/sites/backup.h"
+#include "lab/world/world_greed.h"
 #include "lab/mix/feature.h"
 #include "service/commands.h"
 #include "service/directory/directory_transfers.h"
 
 enum { SETTLED_NUMBERS = 2 }; /* that settling may take: its own, and one for the slots that `default` still has */
+enum { AMPLE_MEMORY_BYTES = 16 * GREED_MEMORY_BYTES };
 
 static struct {
     struct refounding refounding;
     struct revival *revivals[BACKUP_GROUPS_MAX]; /* by the number of the group */
     uint64_t first_index;                        /* of `default`, at the point */
     bool has_point;
+    bool has_bounds;               /* the former nodes had memory limits, so the states have bounds on their data */
     uint64_t round_min;            /* the first that begins after all has settled; 0: not known yet */
     uint32_t last_keys[SLOTS_MAX]; /* of the former cluster */
     uint32_t checksum;             /* of their values */
@@ -250,6 +253,7 @@ static void judge(struct mix *mix)
     if (round == 0)
         return;
     restore.first_index = revival_status(restore.revivals[0]).index;
+    restore.has_bounds = mix->options.greedy;
     if (!refound(mix, round, true))
         return;
     check_deeds(mix->world);
@@ -269,6 +273,9 @@ static void start(struct mix *mix)
 {
     if (!mix->is_sequel)
         return;
+    /* A node without a limit, which exists only here, would never raise those bounds. */
+    for (uint32_t place = 0; place < mix->world->node_count && restore.has_bounds; place++)
+        mix->world->processes[place].options.memory_bytes = AMPLE_MEMORY_BYTES;
     backup_write_nodes(mix->world, &restore.refounding, restore.revivals, BACKUP_GROUPS_MAX);
     forget_revivals();
     backup_end();
