@@ -220,7 +220,9 @@ static bool may_repeat(struct rclone *rclone, const struct request *request, str
     struct buffer path = {0};
     const char *name = join(&path, rclone->address.name, request->path);
     bool is_hopeless = tries->advice != NULL || clock_monotone_ns() - tries->progress_ns > rclone->waiting->patience_ns;
-    const char *advice = tries->advice != NULL ? tries->advice : "Check the remote's endpoint and the network";
+    const char *advice = tries->advice != NULL     ? tries->advice
+                         : request->input.size > 0 ? "Check the network, and raise --patience if it is slow"
+                                                   : "Check the remote's endpoint and the network";
     if (is_hopeless && !request->may_fail && !rclone->waiting->is_endless)
         moving_fail("cannot %s %s: %s. %s", request->action, name, tries->why, advice);
     bool repeats = !is_hopeless || !request->may_fail;
