@@ -203,7 +203,7 @@ def briefly(stack, new_release):
     release.upgrade(replicas=5)
     release.expect([1, 2, 3, 4, 5])
     assert release.lives()[:3] == founders
-    release.upgrade(replicas=3, config={"timeout": 3600})
+    release.upgrade(replicas=3, config={"timeout": 3600}, podAnnotations={"generation": "next"})
     release.expect([1, 2, 3])
     assert release.ask("CONFIG", "GET", "timeout")[1] == b"3600" and not set(release.lives()) & set(founders)
     writers.check()

@@ -36,9 +36,14 @@ api() {
     return 1
 }
 
-# Prints the number or the string that follows the key $1 in the JSON $2.
+# Prints the string that follows the key $1 in the JSON $2.
 field() {
-    printf '%s\n' "$2" | sed -n 's|.*"'"$1"'":"\{0,1\}\([^",}]*\).*|\1|p'
+    printf '%s\n' "$2" | sed -n 's|.*"'"$1"'":"\([^"]*\).*|\1|p'
+}
+
+# The same for a number. A label or an annotation with that key does not match, since its value is a string.
+number() {
+    printf '%s\n' "$2" | sed -n 's|.*"'"$1"'":\([0-9]\{1,\}\).*|\1|p'
 }
 
 # Unlike a plain sleep, this lets the handler of SIGTERM run.

@@ -74,7 +74,7 @@ grow() {
 # Deletes the outdated pods in which no node runs, and chooses the next of the others, preferring one that is not ready.
 look_at_pods() {
     next='' next_is_ready='' awaited=''
-    [ "$(field updatedReplicas "$set")" != "$pods" ] || return 0
+    [ "$(number updatedReplicas "$set")" != "$pods" ] || return 0
     for pod in $(seq "$pods" -1 1); do
         json=$(api GET "$PODS/$NAME-$pod" 2>/dev/null)
         if [ -z "$json" ] || has '"deletionTimestamp"' "$json"; then
@@ -136,13 +136,13 @@ set_users() {
 
 pass() {
     set=$(api GET "$SET") || return
-    pods=$(field 'spec":{"replicas' "$set")
-    has "$CHECKSUM" "$set" && [ "$(field observedGeneration "$set")" = "$(field generation "$set")" ] ||
+    pods=$(number 'spec":{"replicas' "$set")
+    has "$CHECKSUM" "$set" && [ "$(number observedGeneration "$set")" = "$(number generation "$set")" ] ||
         waits "waiting until the StatefulSet is up to date" || return
     [ "$pods" -ge $FOUNDERS ] || scale $FOUNDERS || return
     look_at_pods
     if [ "$MAINTENANCE" = true ]; then
-        [ "$(field updatedReplicas "$set")" = "$pods" ] || return
+        [ "$(number updatedReplicas "$set")" = "$pods" ] || return
     else
         look_at_cluster
         [ $answered = 0 ] || waits "waiting until a node answers" || return
@@ -151,7 +151,7 @@ pass() {
         users_status=$?
         shrink && roll && grow && [ $users_status = 0 ] || return
     fi
-    [ "$(field readyReplicas "$set")" = "$pods" ] || waits "waiting until all pods are ready"
+    [ "$(number readyReplicas "$set")" = "$pods" ] || waits "waiting until all pods are ready"
 }
 
 rm -f /tmp/settled
