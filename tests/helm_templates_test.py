@@ -19,7 +19,8 @@ EVERYTHING = {
     "users": {"shop": {"rules": "~* +@all", "existingSecret": "shop"}},
     "monitoring": {"serviceMonitor": True, "prometheusRule": True, "labels": {"release": "prometheus"}},
     "backup": {"enabled": True, "remote": "s3:bucket/path", "remoteSecret": "s3", "keySecret": "key"},
-    "config": {"etcd-port": 2379, "dns-port": 5353, "hold-level": True, "maxmemory": 100000000},
+    "config": {"etcd-port": 2379, "dns-port": 5353, "hold-level": True, "maxmemory": 100000000,
+               "cluster-name": 'Joe\'s "shop" #1', "tls-protocols": "TLSv1.2 TLSv1.3", "notify-keyspace-events": ""},
     "tolerations": [{"operator": "Exists"}], "podLabels": {"team": "shop"}}
 SLIPS = [
     ({"replicas": 2}, "replicas"), ({"replicas": 65}, "replicas"), ({"replicas": "five"}, "replicas"),
@@ -31,7 +32,8 @@ SLIPS = [
     ({"backup": {"keep": "30 days"}}, "keep"), ({"backup": {"remote": "s3:bucket"}}, "backup.enabled"),
     ({"backup": {"enabled": True, "remote": "s3://bucket"}}, "REMOTE:PATH"),
     ({"backup": {"enabled": True, "remote": "s3:bucket"}}, "backup.remoteSecret"),
-    ({"config": {"requirepass": "a"}}, "auth.existingSecret"), ({"config": {"peers": "1=a:1"}}, "the chart chooses")]
+    ({"config": {"requirepass": "a"}}, "auth.existingSecret"), ({"config": {"peers": "1=a:1"}}, "the chart chooses"),
+    ({"config": {"init-without": "3"}}, "the chart chooses"), ({"config": {"Requirepass": "a"}}, "lower case")]
 
 
 def helm(folder, *words, values=None):
@@ -67,6 +69,7 @@ def releases_share_nothing(folder):
 def the_node_takes_its_configuration(folder):
     text = render(folder, **EVERYTHING)["ConfigMap", "db-lockstep-node"]["data"]["lockstep.conf"]
     assert "hold-level yes\nmaxmemory 100000000\n" in text, text
+    assert 'cluster-name "Joe\'s \\"shop\\" #1"\n' in text, text
     subprocess.run([PROGRAM, "certificates", "node-1", "--dir", folder], check=True, capture_output=True)
     Path(folder, "conf").write_text(text.replace("/tls/tls", f"{folder}/node-1").replace("/tls/", f"{folder}/"))
     subprocess.run([PROGRAM, "server", "--data", f"{folder}/data", "--check-config", f"{folder}/conf"], check=True)

@@ -131,7 +131,7 @@ port 0
 {{- if kindIs "bool" $value }}
 {{ $name }} {{ ternary "yes" "no" $value }}
 {{- else }}
-{{ $name }} {{ kindIs "string" $value | ternary $value (toJson $value) | default "\"\"" }}
+{{ $name }} {{ kindIs "string" $value | ternary (quote $value) (toJson $value) }}
 {{- end }}
 {{- end }}
 {{- end }}

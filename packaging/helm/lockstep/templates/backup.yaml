@@ -58,7 +58,7 @@ spec:
             {{- include "lockstep.env" . | nindent 12 }}
             - {name: TMPDIR, value: /tmp}
             {{- if $backup.remote }}
-            - {name: BACKUP, value: {{ printf "rclone:%s" $backup.remote | quote }}}
+            - {name: BACKUP, value: {{ printf "rclone:%s" $backup.remote | replace "$" "$$" | quote }}}
             - {name: RCLONE_CONFIG, value: /rclone/rclone.conf}
             - {name: HOME, value: /tmp}
             {{- else }}

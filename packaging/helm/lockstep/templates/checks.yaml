@@ -35,14 +35,16 @@
 {{- end }}
 
 {{- $own := dict "requirepass" "use auth.existingSecret" "aclfile" "use users" "user" "use users" "zone" "use zones" }}
-{{- range $key := list "tls-port" "tls-cluster" "tls-auth-clients" "tls-cert-file" "tls-key-file" "tls-ca-cert-file" "tls-node-name" }}
+{{- range $key := list "tls-port" "tls-cluster" "tls-replication" "tls-auth-clients" "tls-cert-file" "tls-key-file" "tls-ca-cert-file" "tls-node-name" }}
 {{- $_ := set $own $key "use tls" }}
 {{- end }}
-{{- range $key := list "id" "peers" "join" "init" "replica" "data" "dir" "listen" "bind" "port" "peer-listen" "advertise" "http-port" "machine" }}
+{{- range $key := list "id" "peers" "join" "init" "init-without" "replica" "data" "dir" "listen" "bind" "port" "peer-listen" "advertise" "http-port" "machine" }}
 {{- $_ := set $own $key "the chart chooses it" }}
 {{- end }}
 {{- range $key, $_ := .Values.config }}
-{{- if hasKey $own $key }}
+{{- if not (regexMatch "^[a-z][-a-z0-9_]*$" $key) }}
+{{- fail (printf "config: %q is not the name of an option: write it in lower case, without leading dashes" $key) }}
+{{- else if hasKey $own $key }}
 {{- fail (printf "config.%s cannot be set: %s" $key (get $own $key)) }}
 {{- end }}
 {{- end }}
