@@ -268,6 +268,16 @@ def one_at_a_time(release):
     assert min(least) == count - 1, min(least)
 
 
+def renew_password(release):
+    """Changes the file of the user's Secret, as a kubelet would."""
+    file = release.pods("controller")[0].volumes["users"] / "shop"
+    file.write_text("\n")
+    release.await_log("password is empty")
+    file.write_text("renewed\n")
+    until("the user has its new password", lambda: release.client(username="shop", password="renewed").ping(),
+          PATIENCE_S, despite=FAILED)
+
+
 def updates(stack, new_release):
     rules = "~cart:* +@all (+get ~price:$x)"
     release = new_release("lockstep", users={"shop": {"rules": rules, "existingSecret": "shop"}})
@@ -277,9 +287,7 @@ def updates(stack, new_release):
     shop = {"username": "shop", "password": "me too"}
     assert release.client(**shop).set("cart:1", 1) and release.client(**shop).get("price:$x") is None
     assert b"no permissions" in release.ask("ACL", "DRYRUN", "shop", "GET", "other")
-    release.pods("controller")[0].volumes["users"].joinpath("shop").write_text("renewed\n")  # as a kubelet would
-    until("the user has its new password", lambda: release.client(username="shop", password="renewed").ping(),
-          PATIENCE_S, despite=FAILED)
+    renew_password(release)
     release.ask("ACL", "SETUSER", "by-hand", "on")
     release.upgrade(wait=False, users={"shop": {"rules": "+nonsense", "existingSecret": "shop"}})
     release.await_log("check users.shop.rules")

@@ -115,6 +115,9 @@ ask() {
 
 # USERS has a line "NAME RULE..." for each user, and /users/NAME its password.
 set_users() {
+    for user in $(printf '%s\n' "$USERS" | cut -d ' ' -f 1); do
+        grep -q . "/users/$user" || waits "cannot set the user $user, because its Secret's password is empty" || return
+    done
     wanted=$(printf '%s\n' "$USERS" | while read -r user rules; do
         [ -n "$user" ] || continue
         printf '%s reset on #%s %s\n' "$user" "$(printf %s "$(cat "/users/$user")" | sha256sum | cut -c 1-64)" "$rules"

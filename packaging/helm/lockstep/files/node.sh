@@ -10,6 +10,11 @@ if [ "$MAINTENANCE" = true ]; then
     pause infinity
 fi
 
+if [ -z "$LOCKSTEP_REQUIREPASS" ]; then
+    echo "the node does not start, because the password in the Secret of auth.existingSecret is empty; set one" >&2
+    exit 2
+fi
+
 # Only the node writes this file, once the cluster has removed it for good. It goes last, in case the pod dies here.
 if [ -e /data/removed ]; then
     echo "this volume's node was removed from the cluster, so its data is deleted"
