@@ -352,6 +352,24 @@ def lose_volumes(release, *numbers):
     release.lockstep("status", "--can-stop", "3")
 
 
+def founders_found_no_second_cluster(release):
+    step("all founders lose their volumes, while the other pods run without a quorum")
+    before, founders = [uid for uid, _ in release.lives()], [f"{release.name}-{number}" for number in (1, 2, 3)]
+    release.kubectl("cordon", *MACHINES)
+    release.kubectl("delete", "--wait=false", *(f"pvc/data-{name}" for name in founders))
+    release.kubectl("delete", "pod", *founders)
+    until("no pod is ready", lambda: not any(pod.ready for pod in release.pods()), PATIENCE_S)
+    release.kubectl("uncordon", *MACHINES)
+
+    def command_of(pod):
+        words = Path(f"/proc/{pod.container.first_process()}/cmdline").read_text().split("\0")
+        return pod.uid not in before and words[0] == "lockstep" and words
+    for number in 1, 2, 3:
+        words = until("the node starts", lambda number=number: command_of(release.pod(number)), PATIENCE_S,
+                      despite=(OSError, IndexError, AttributeError))
+        assert "--join" in words and "--init" not in words, words
+
+
 def failures(stack, new_release):
     release = new_release("lockstep")
     release.upgrade(replicas=5)
@@ -397,6 +415,8 @@ def failures(stack, new_release):
     release.upgrade(replicas=3)
     release.expect([1, 2, 3])
     writers.check()
+    release.upgrade(replicas=5)
+    founders_found_no_second_cluster(release)
 
 
 def backups(stack, new_release, place=None):

@@ -25,22 +25,23 @@ if [ -e /data/removed ]; then
 fi
 
 pod=${POD##*-}
-service=$NAME.$NAMESPACE.svc:$PORT
+# The Service leads only to ready nodes. The two pods after the founders also answer when the cluster has no quorum.
+contacts=$NAME.$NAMESPACE.svc:$PORT,$(host $((FOUNDERS + 1))):$PORT,$(host $((FOUNDERS + 2))):$PORT
 peers=$(for each in $(seq $FOUNDERS); do echo "$each=$(host "$each"):17001"; done | paste -s -d ,)
 set -- server --config /chart/lockstep.conf --advertise "$(host "$pod"):7001"
 [ ! -e /zone/name ] || set -- "$@" --zone "$(cat /zone/name)"
 
-[ ! -e /data/joined ] || exec lockstep "$@" --join "$service"
+[ ! -e /data/joined ] || exec lockstep "$@" --join "$contacts"
 
-# The Service leads only to ready nodes, so if it answers, there is a cluster. If it does not, --init is still safe: it
-# founds a cluster only when the volumes of all founders are empty.
-if [ "$pod" -le $FOUNDERS ] && { [ -e /data/inventory ] || ! pod_nodes "$service" >/dev/null 2>&1; }; then
+# If a contact answers, there is a cluster. If none does, --init founds one only when the volumes of all founders are
+# empty.
+if [ "$pod" -le $FOUNDERS ] && { [ -e /data/inventory ] || ! pod_nodes "$contacts" >/dev/null 2>&1; }; then
     exec lockstep "$@" --id "$pod" --peers "$peers" --init
 fi
 
 # The volume is empty, so the pod is new to the cluster, or has lost its disk and gets its former id back.
-until id=$(id_of "$pod" "$(pod_nodes "$service")") && [ -n "$id" ]; do
-    echo "waiting until the cluster at $service lists this pod"
+until id=$(id_of "$pod" "$(pod_nodes "$contacts")") && [ -n "$id" ]; do
+    echo "waiting until the cluster at $contacts lists this pod"
     pause 2
 done
-exec lockstep "$@" --join "$service" --id "$id"
+exec lockstep "$@" --join "$contacts" --id "$id"
