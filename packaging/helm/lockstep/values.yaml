@@ -74,8 +74,9 @@ backup:
 # Stops all nodes and the backup, but keeps their pods and volumes, so that you can restore into them.
 maintenance: false
 
-# Options of the nodes, such as `maxmemory-policy: allkeys-lru`. The chart quotes the values, and keeps them in a
-# ConfigMap, so put no secret here. The Services get the ports that you open, such as `etcd-port: 2379`.
+# Options of the nodes, such as `maxmemory-policy: allkeys-lru`. Each value is taken as it stands, so separate the items
+# of a list with commas. The values go into a ConfigMap, so put no secret here. The Services get the ports that you
+# open, such as `etcd-port: 2379`.
 config: {}
 
 # A node finds the memory limit by itself, and keeps half of it for data, or more above 2Gi.
