@@ -52,6 +52,10 @@ add_compile_options(
   -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes -Wvla -ffp-contract=off)
 # Nobody replaces our functions at load time, so position-independent code may inline them too.
 add_compile_options(-fno-semantic-interposition)
+# A char is signed on x86-64 and unsigned on arm64. Replicas must compare and widen it alike.
+if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+  add_compile_options(-fsigned-char)
+endif()
 # On x86 gcc clears a structure of a hundred bytes with `rep stos`, which takes longer to begin than memset to finish.
 # With a profile it copies short values with `rep movs` too.
 if(CMAKE_C_COMPILER_ID STREQUAL GNU AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
