@@ -20,6 +20,8 @@ if(LOCKSTEP_SYSROOT STREQUAL ${CMAKE_BINARY_DIR}/sysroot)
   execute_process(COMMAND ${CMAKE_CURRENT_LIST_DIR}/../tools/sysroot ${LOCKSTEP_SYSROOT} COMMAND_ERROR_IS_FATAL ANY)
 endif()
 set(CMAKE_SYSROOT ${LOCKSTEP_SYSROOT})
+# The cross compiler has an older C library of its own, and would mix its headers with these.
+set(CMAKE_C_STANDARD_INCLUDE_DIRECTORIES ${CMAKE_SYSROOT}/usr/include/aarch64-linux-gnu ${CMAKE_SYSROOT}/usr/include)
 set(CMAKE_CROSSCOMPILING_EMULATOR qemu-aarch64 -L ${CMAKE_SYSROOT})
 set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)
 set(CMAKE_FIND_ROOT_PATH_MODE_LIBRARY ONLY)
