@@ -4,6 +4,8 @@
 # Distributions disagree on names, and `liblua` or `lua.h` may be any version, so every candidate is checked by its
 # content. A path that the user gives is checked in the same way.
 
+include(${CMAKE_CURRENT_LIST_DIR}/lua51_patches.cmake)
+
 # A validator for find_library and find_path. It rejects a library, or a folder of headers, unless its content matches
 # the regular expression in `lua_mark`.
 function(lockstep_lua_check result path)
@@ -73,6 +75,22 @@ function(lockstep_lua_source out option file)
   set(${out} "${found}" PARENT_SCOPE)
 endfunction()
 
+# Points the option at Debian's source package, unless it names source code already.
+function(lockstep_lua_from_debian option package file)
+  lockstep_lua_source(source ${option} ${file})
+  if(source)
+    return()
+  endif()
+  set(folder ${PROJECT_BINARY_DIR}/sources)
+  execute_process(COMMAND ${PROJECT_SOURCE_DIR}/tools/debian-sources ${folder} ${package} RESULT_VARIABLE failed)
+  if(failed)
+    message(FATAL_ERROR "On ${CMAKE_SYSTEM_PROCESSOR}, ${package} must be compiled from source, so that scripts compute "
+      "what they do on x86-64. Debian's source package could not be fetched. Download the source, and pass "
+      "-D${option}=PATH with its folder or its tar file.")
+  endif()
+  set(${option} ${folder}/${package} PARENT_SCOPE)
+endfunction()
+
 # lockstep_lua_part(option what marker-file SOURCES file... NAMES archive... MARK regex PACKAGE debian-package)
 # Appends a static library to `lua51_archives`: one that is installed, or one that is compiled from the source that the
 # option names. Sets `lua51_source` to the folder of that source, or to nothing.
@@ -96,22 +114,20 @@ function(lockstep_lua_part option what file)
     return()
   endif()
 
-  list(TRANSFORM arg_SOURCES REPLACE ".+" "${source}/\\0.c")
-  if(file STREQUAL "lvm.c")
-    # The last release of Lua 5.1 overruns its stack in calls with many parameters (CVE-2014-5461).
-    file(READ "${source}/ldo.c" text)
-    string(REPLACE "(L, p->maxstacksize);" "(L, p->maxstacksize + p->numparams);" text "${text}")
-    file(WRITE ${PROJECT_BINARY_DIR}/lua51/ldo.c.new "${text}")
-    file(COPY_FILE ${PROJECT_BINARY_DIR}/lua51/ldo.c.new ${PROJECT_BINARY_DIR}/lua51/ldo.c ONLY_IF_DIFFERENT)
-    list(APPEND arg_SOURCES ${PROJECT_BINARY_DIR}/lua51/ldo.c)
-  endif()
+  set(files)
+  foreach(name IN LISTS arg_SOURCES)
+    lockstep_lua_patch(patched "${source}/${name}.c")
+    list(APPEND files "${patched}")
+  endforeach()
   string(TOLOWER ${option}_built target)
-  add_library(${target} STATIC ${arg_SOURCES})
+  add_library(${target} STATIC ${files})
   # These replace the project's options. Which calls the compiler leaves in decides how many steps a script takes, so
   # they are the same in every kind of build, and like those of Debian's libraries.
   set_target_properties(${target} PROPERTIES C_EXTENSIONS ON INTERPROCEDURAL_OPTIMIZATION OFF UNITY_BUILD OFF
     COMPILE_OPTIONS "-O2;-w;-fno-lto;-ffp-contract=off;-UNDEBUG;-U_FORTIFY_SOURCE;-D_FORTIFY_SOURCE=2;-DLUA_USE_POSIX"
-    INCLUDE_DIRECTORIES "${source};${lua51_headers}")
+    INCLUDE_DIRECTORIES "${source};${lua51_headers};${PROJECT_BINARY_DIR}/lua51/include")
+  target_compile_options(${target} PRIVATE -fsigned-char -fwrapv -DLOCKSTEP_COMPILES_LUA51
+    "SHELL:-include \"${PROJECT_SOURCE_DIR}/src/service/kv/script/lua51_numbers.h\"")
   set(lua51_archives ${lua51_archives} $<TARGET_FILE:${target}> PARENT_SCOPE)
 endfunction()
 
@@ -119,15 +135,23 @@ endfunction()
 function(lockstep_add_lua51 target)
   set(lua51_archives)
   set(lua51_headers)
+  # Libraries that were compiled for another processor round `%` differently, among other things.
+  if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+    lockstep_lua_from_debian(LOCKSTEP_LUA51 lua5.1 lvm.c)
+    lockstep_lua_from_debian(LOCKSTEP_LUA_CJSON lua-cjson lua_cjson.c)
+  endif()
   lockstep_lua_part(LOCKSTEP_LUA51 "Lua 5.1.5" lvm.c PACKAGE liblua5.1-0-dev MARK "Lua 5\\.1\\.5"
     NAMES liblua5.1.a liblua-5.1.a liblua51.a liblua.a
-    SOURCES lapi lauxlib lbaselib lcode ldebug ldump lfunc lgc llex lmathlib lmem lobject lopcodes lparser lstate lstring
-      lstrlib ltable ltablib ltm lundump lvm lzio)
+    SOURCES lapi lauxlib lbaselib lcode ldebug ldo ldump lfunc lgc llex lmathlib lmem lobject lopcodes lparser lstate
+      lstring lstrlib ltable ltablib ltm lundump lvm lzio)
   set(lua_mark "\"Lua 5\\.1\\.5\"")
   if(lua51_source)
     set(LOCKSTEP_LUA51 ${lua51_source})
     lockstep_lua_require(LOCKSTEP_LUA51 "the source of Lua 5.1.5" "Scripts need exactly that version.")
     set(lua51_headers ${lua51_source})
+    # Debian's luaconf.h includes this for the folder of modules, which scripts cannot load.
+    file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/lua51/include/lua5.1-deb-multiarch.h
+      CONTENT "#define DEB_HOST_MULTIARCH \"\"\n")
   else()
     cmake_path(GET LOCKSTEP_LUA51 PARENT_PATH folder)
     find_path(LOCKSTEP_LUA51_INCLUDE_DIR lua.h HINTS ${folder}/../include PATH_SUFFIXES lua5.1 lua-5.1 lua51

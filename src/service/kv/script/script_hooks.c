@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "service/kv/script/lua51_numbers.h"
 #include "service/kv/script/script_inside.h"
 #include "service/kv/script/script_machine.h"
 
@@ -65,7 +66,7 @@ enum { STEPS_PER_QUAD = 200 };
     double script_hook_##name(double x)                                                                                \
     {                                                                                                                  \
         script_spend(STEPS_PER_QUAD);                                                                                  \
-        return (double)quad_##name(x);                                                                                 \
+        return x86_result((double)quad_##name(x), x, x);                                                               \
     }
 THROUGH_QUAD(acos)
 THROUGH_QUAD(asin)
@@ -85,7 +86,7 @@ __extension__ QUAD quad_pow(QUAD x, QUAD y) __asm__("powf128");
 double script_hook_atan2(double y, double x)
 {
     script_spend(STEPS_PER_QUAD);
-    return (double)quad_atan2(y, x);
+    return x86_quad_result((double)quad_atan2(y, x), x, y);
 }
 
 double script_hook_pow(double x, double y)
@@ -95,7 +96,7 @@ double script_hook_pow(double x, double y)
     if (x == 2 && y >= 0 && y < 64 && y == (int)y)
         return (double)(UINT64_C(1) << (int)y);
     script_spend(2 * STEPS_PER_QUAD);
-    return (double)quad_pow(x, y);
+    return x86_quad_result((double)quad_pow(x, y), x, y);
 }
 
 int script_hook_memcmp(const void *one, const void *other, size_t size)
