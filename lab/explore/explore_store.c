@@ -3,6 +3,7 @@
 #include <sys/mman.h>
 
 #include "base/hash.h"
+#include "base/huge_pages.h"
 #include "lab/explore/explore_internal.h"
 
 enum { HUGE_PAGE_SIZE = 2 << 20 };
@@ -14,7 +15,7 @@ static void *map(size_t size)
     if (memory == MAP_FAILED)
         return NULL;
     if (size > HUGE_PAGE_SIZE)
-        (void)madvise(memory + HUGE_PAGE_SIZE, size - HUGE_PAGE_SIZE, MADV_HUGEPAGE);
+        huge_pages_advise(memory + HUGE_PAGE_SIZE, size - HUGE_PAGE_SIZE, true);
     return memory;
 }
 

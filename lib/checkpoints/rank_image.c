@@ -8,6 +8,7 @@
 #endif
 
 #include "base/bytes.h"
+#include "base/huge_pages.h"
 
 enum { COUNT_BYTES = 8, ROW_BYTES = 16, ALIGNMENT = 64, PAGE_BYTES = 4096 };
 
@@ -74,7 +75,7 @@ bool rank_image_resize(struct rank_image *image, size_t size, struct rank_troubl
         if (bytes == MAP_FAILED)
             return rank_fail(trouble, LOCKSTEP_ERROR_MEMORY,
                              "there is no memory for a copy of the protected regions, which have %zu bytes", size);
-        (void)madvise(bytes, size, MADV_HUGEPAGE);
+        huge_pages_advise(bytes, size, true);
         for (size_t at = 0; at < size; at += PAGE_BYTES)
             bytes[at] = 0;
         *image = (struct rank_image){bytes, size, size};

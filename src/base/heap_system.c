@@ -9,6 +9,7 @@
 #include "base/compare.h"
 #include "base/heap_chunk.h"
 #include "base/heap_growth.h"
+#include "base/huge_pages.h"
 #include "base/panic.h"
 
 static const uint64_t STEP_MIN = UINT64_C(2) << 20, STEP_MAX = UINT64_C(256) << 20; /* a huge page, and many */
@@ -64,9 +65,7 @@ static struct annex *map_pages(uint64_t huge_bytes, uint64_t page)
         (void)munmap(memory, before);
     if (behind > 0)
         (void)munmap(memory + before + size, behind);
-#ifdef MADV_HUGEPAGE
-    (void)madvise(memory + before, size, MADV_HUGEPAGE);
-#endif
+    huge_pages_advise(memory + before, size, true);
     struct annex *annex = (struct annex *)(void *)(memory + before);
     annex->size = size;
     all_annex_bytes += size;
@@ -114,12 +113,9 @@ struct heap *heap_create_system(size_t reserve)
     if (memory == MAP_FAILED)
         return NULL;
     uint64_t first = smaller(reserve, STEP_MIN);
-#ifdef MADV_HUGEPAGE
-    /* Only hints; a kernel without huge pages refuses them, and everything works all the same. Many heaps stay small,
-     * as that of an idle group, and are not to take a huge page each. */
-    (void)madvise(memory, first, MADV_NOHUGEPAGE);
-    (void)madvise((uint8_t *)memory + first, reserve - first, MADV_HUGEPAGE);
-#endif
+    /* Many heaps stay small, as that of an idle group, and are not to take a huge page each. */
+    huge_pages_advise(memory, first, false);
+    huge_pages_advise((uint8_t *)memory + first, reserve - first, true);
     if (!open_to(memory, 0, first)) {
         (void)munmap(memory, reserve);
         return NULL;
@@ -136,10 +132,8 @@ struct heap *heap_create_system(size_t reserve)
 struct heap *heap_create_sparse(size_t reserve)
 {
     struct heap *heap = heap_create_system(reserve);
-#ifdef MADV_HUGEPAGE
     if (heap != NULL)
-        (void)madvise(heap, reserve, MADV_NOHUGEPAGE);
-#endif
+        huge_pages_advise(heap, reserve, false);
     return heap;
 }
 
@@ -156,7 +150,6 @@ static uint64_t hole_bytes(const struct heap *heap)
 /* One range for all holes, since a process may have only so many mappings. Huge pages that exist there stay. */
 void heap_choose_pages(struct heap *heap)
 {
-#ifdef MADV_HUGEPAGE
     enum { MANY_HOLES_PARTS = 16, FEW_HOLES_PARTS = 32 };
     if (heap->ready <= STEP_MIN && heap->annexes == 0)
         return;
@@ -165,12 +158,11 @@ void heap_choose_pages(struct heap *heap)
     if (!many && holes > STEP_MIN + unused_end + heap->used / FEW_HOLES_PARTS)
         return;
     if (many)
-        (void)madvise(heap, smaller(round_up(heap->top, STEP_MIN), heap->ready), MADV_NOHUGEPAGE);
+        huge_pages_advise(heap, smaller(round_up(heap->top, STEP_MIN), heap->ready), false);
     else if (heap->ready > STEP_MIN)
-        (void)madvise(heap_at(heap, STEP_MIN), heap->ready - STEP_MIN, MADV_HUGEPAGE);
+        huge_pages_advise(heap_at(heap, STEP_MIN), heap->ready - STEP_MIN, true);
     for (uint64_t at = heap->annexes; at != 0; at = annex_at(heap, at)->next)
-        (void)madvise(heap_at(heap, at), annex_at(heap, at)->size, many ? MADV_NOHUGEPAGE : MADV_HUGEPAGE);
-#endif
+        huge_pages_advise(heap_at(heap, at), annex_at(heap, at)->size, !many);
 }
 
 void heap_destroy_system(struct heap *heap)

@@ -1,9 +1,9 @@
 /* The host follows the rosters (host_internal.h): addresses, keys, the port for nodes, and what the log is told. */
 #include <stdio.h>
 #include <string.h>
-#include <sys/mman.h>
 
 #include "base/error.h"
+#include "base/huge_pages.h"
 #include "host/real/clock.h"
 #include "host/real/host_internal.h"
 #include "node/capabilities.h"
@@ -75,7 +75,7 @@ static void choose_pages(struct real_host *host)
     else if (were_small && clock_monotone_ns() > host->small_pages_ns)
         host->small_pages_ns = 0;
     if (were_small != (host->small_pages_ns != 0))
-        (void)madvise(host->node_heap, heap_size(host->node_heap), were_small ? MADV_HUGEPAGE : MADV_NOHUGEPAGE);
+        huge_pages_advise(host->node_heap, heap_size(host->node_heap), were_small);
 }
 
 /* ---- the log ---- */
