@@ -97,6 +97,7 @@ test-long: build-dev/build.ninja setup-long
 	@$(CTEST) -L long -LE extra $(ARGS)
 
 test-extra: build-dev/build.ninja setup-long
+	@tools/setup arm64
 	@cmake --build --preset dev
 	@$(CTEST) -L extra $(ARGS)
 
