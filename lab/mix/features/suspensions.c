@@ -59,6 +59,12 @@ static void talk(struct mix *mix, struct line *line, uint32_t which)
     line_say(line, "SETRANGE heavy %d x\n", VALUE_BYTES);
 }
 
+/* A node that was started with a wrong list of members runs on a copy of its options. */
+static void set_limit(struct process *process, uint64_t bytes)
+{
+    process->options.memory_bytes = process->slip.options.memory_bytes = bytes;
+}
+
 /* Only one copy of the value is to be there, and a replica suspends nothing. */
 static void lower_limit(struct mix *mix)
 {
@@ -73,7 +79,7 @@ static void lower_limit(struct mix *mix)
     run.raise_ns = world->now_ns + draw(LOWERED_MS_MAX) * NS_PER_MS;
     run.suspended_in = 0;
     process->machine_bytes = process->options.memory_bytes;
-    process->options.memory_bytes = data;
+    set_limit(process, data);
     trace_mark(world, process, WORLD_MARK_FAULT, "its memory limit is lowered");
     process_wake(process, world->now_ns);
 }
@@ -86,7 +92,7 @@ static void watch_victim(struct world *world)
         run.suspended_in = process->life;
     if (world->now_ns < run.raise_ns && !world->healed)
         return;
-    process->options.memory_bytes = process->machine_bytes;
+    set_limit(process, process->machine_bytes);
     if (has_suspended)
         return;
     run.has_returned |= process->up && run.suspended_in == process->life;
