@@ -4,7 +4,10 @@
 #
 # Within another project (FetchContent, add_subdirectory) it is the library alone: lockstep::lockstep or lockstep::static.
 cmake_minimum_required(VERSION 3.25)
-project(lockstep VERSION 0.1.0 LANGUAGES C)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS src/base/version.h)
+file(STRINGS src/base/version.h lockstep_release REGEX "^#define LOCKSTEP_VERSION ")
+string(REGEX MATCH "[0-9.]+" lockstep_release "${lockstep_release}")
+project(lockstep VERSION ${lockstep_release} LANGUAGES C)
 
 find_package(PkgConfig REQUIRED)
 if(LOCKSTEP_BROWSER) # by cmake/browser_toolchain.cmake

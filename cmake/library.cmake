@@ -33,9 +33,10 @@ function(lockstep_library name)
   target_include_directories(${shared} PUBLIC
     $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
   target_link_options(${shared} PRIVATE -Wl,--version-script=${map} -Wl,--as-needed)
+  # The soname's number is not the release's. It changes only if a program that was linked earlier would break.
   set_target_properties(${shared} PROPERTIES
     OUTPUT_NAME ${name} EXPORT_NAME ${arg_SHARED}
-    VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR} LINK_DEPENDS ${map})
+    VERSION 0.${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR} SOVERSION 0 LINK_DEPENDS ${map})
   add_library(lockstep::${arg_SHARED} ALIAS ${shared})
 
   # The archive is one object in which all other symbols are local: ours have no prefix and would collide with the
@@ -75,10 +76,6 @@ function(lockstep_library name)
   install(FILES ${PROJECT_BINARY_DIR}/${name}.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
   lockstep_manual(${arg_PREFIX})
 endfunction()
-
-# Both the archive of the floor and the shared library are made from library.c, which says its version.
-set_source_files_properties(${PROJECT_SOURCE_DIR}/lib/node/library.c
-  PROPERTIES COMPILE_DEFINITIONS LOCKSTEP_VERSION="${PROJECT_VERSION}")
 
 # These lists lack the protocols, services and fronts that a program's node never runs. They are linked first, so those
 # stay out, and with them the libraries that they need.
@@ -172,7 +169,8 @@ include(CMakePackageConfigHelpers)
 set(library_package ${CMAKE_INSTALL_LIBDIR}/cmake/lockstep)
 configure_package_config_file(${PROJECT_SOURCE_DIR}/packaging/lockstepConfig.cmake.in
   ${PROJECT_BINARY_DIR}/lockstepConfig.cmake INSTALL_DESTINATION ${library_package})
-write_basic_package_version_file(${PROJECT_BINARY_DIR}/lockstepConfigVersion.cmake COMPATIBILITY SameMajorVersion)
+# A project that asks for an earlier release, such as 0.1, can use this one.
+write_basic_package_version_file(${PROJECT_BINARY_DIR}/lockstepConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
 
 install(EXPORT lockstep NAMESPACE lockstep:: FILE lockstepTargets.cmake DESTINATION ${library_package})
 install(FILES ${PROJECT_BINARY_DIR}/lockstepConfig.cmake ${PROJECT_BINARY_DIR}/lockstepConfigVersion.cmake

@@ -32,7 +32,6 @@ include(cmake/viewer.cmake)
 lockstep_module(admin DIR src/admin DEPENDS host_real LIBRARIES PkgConfig::JANSSON TESTS_NEED registry)
 lockstep_module(tools DIR src/tools EXCEPT "^src/tools/(main|lessons)\\.c$" DEPENDS admin trace
   LIBRARIES PkgConfig::SYSTEMD PkgConfig::ZSTD ${CMAKE_DL_LIBS} TESTS_NEED lab library)
-target_compile_definitions(lockstep_tools PRIVATE LOCKSTEP_VERSION="${PROJECT_VERSION}")
 add_dependencies(lockstep_tools lockstep_commit)
 include(cmake/dashboard.cmake)
 

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/error.h"
+#include "base/version.h"
 #include "lib/embedded/connections.h"
 #include "host/real/clock.h"
 #include "lib/node/fork_guard.h"

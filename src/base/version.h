@@ -1,9 +1,7 @@
-/* The release. The build defines it for the programs and libraries that report it. */
+/* The release. CMakeLists.txt reads it here. A new one also needs an entry in debian/changelog. */
 #ifndef LOCKSTEP_BASE_VERSION_H
 #define LOCKSTEP_BASE_VERSION_H
 
-#ifndef LOCKSTEP_VERSION
-#define LOCKSTEP_VERSION "0.1.0"
-#endif
+#define LOCKSTEP_VERSION "1.0.0"
 
 #endif

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "base/version.h"
 #include "contract/level.h"
 
 const char *cli_source_hash(void)
