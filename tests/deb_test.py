@@ -188,6 +188,22 @@ def life_of_a_package(packages):
         purging_leaves_nothing_enabled(machine)
 
 
+def the_other_package_starts_what_ran(machine):
+    """It begins with the package lockstep, whose node runs. The node b is never enabled."""
+    def states():
+        return machine.attempt("systemctl is-active lockstep lockstep@b").stdout.split()
+
+    machine.path("/etc/lockstep/b.conf").write_text("listen 127.0.0.1:7002\ndata /var/lib/lockstep-b\n")
+    machine.run("systemctl start lockstep@b; dpkg --install lockstep-server_*.deb")
+    assert states() == ["active", "active"]
+    assert machine.insist(f"{ASK} GET kept") == "yes"
+    machine.run(f"systemctl stop lockstep; {INSTALL}")
+    assert states() == ["inactive", "active"]
+    machine.run("apt-get remove -y lockstep")
+    machine.run("apt-get install -y ./lockstep-server_*.deb")
+    assert states() == ["inactive", "inactive"], "a removal is no replacement"
+
+
 def the_database_alone(packages):
     with machine_with(packages, 7) as machine:
         machine.run("apt-get install -y ./lockstep-server_*.deb; systemctl enable --now lockstep")
@@ -195,11 +211,13 @@ def the_database_alone(packages):
         machine.run("test -f /usr/share/doc/lockstep/operating/installing.md; test -f /etc/logrotate.d/lockstep")
         assert "lua5.4" not in machine.run("dpkg-query -W -f '${Depends}' lockstep-server")
         assert "Install the package lockstep" in machine.attempt("lockstep sim raft 2>&1").stdout
-        machine.run(f"{INSTALL}; dpkg --purge lockstep-server; test -e {MODE}; test -e /etc/lockstep/lockstep.conf")
-        assert service(machine, "UnitFileState") == "enabled"
-        machine.run("systemctl start lockstep; lockstep sim raft --time 1s")
+        assert "is not started" not in machine.run(INSTALL)
+        machine.run(f"dpkg --purge lockstep-server; test -e {MODE}; test -e /etc/lockstep/lockstep.conf")
+        assert (service(machine, "ActiveState"), service(machine, "UnitFileState")) == ("active", "enabled")
+        machine.run("lockstep sim raft --time 1s")
         assert "pbft" in machine.run("lockstep complete up --protocol pb")
         assert machine.insist(f"{ASK} GET kept") == "yes"
+        the_other_package_starts_what_ran(machine)
 
 
 def library(packages):
