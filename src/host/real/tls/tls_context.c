@@ -102,6 +102,23 @@ static bool load(SSL_CTX *context, int (*reader)(SSL_CTX *, const char *), mode_
     return false;
 }
 
+/* OpenSSL looks for the system's CAs in a folder that was fixed when it was built. The tarball takes Debian's OpenSSL
+ * to systems that lack that folder. */
+static void load_the_systems(SSL_CTX *context)
+{
+    static const char *const bundles[] = {"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt",
+                                          "/etc/ssl/ca-bundle.pem"};
+    SSL_CTX_set_default_verify_paths(context);
+    if (getenv(X509_get_default_cert_file_env()) != NULL || getenv(X509_get_default_cert_dir_env()) != NULL ||
+        access(X509_get_default_cert_dir(), F_OK) == 0)
+        return;
+    for (size_t i = 0; i < sizeof bundles / sizeof bundles[0]; i++) {
+        if (SSL_CTX_load_verify_file(context, bundles[i]) == 1)
+            break;
+    }
+    ERR_clear_error();
+}
+
 static bool load_all(SSL_CTX *context, const struct tls_files *files, char *why, size_t why_size)
 {
     const char *key = tls_given(files->key) ? files->key : files->certificate;
@@ -114,7 +131,7 @@ static bool load_all(SSL_CTX *context, const struct tls_files *files, char *why,
         return false;
     }
     if (files->or_the_systems && !tls_given(files->authorities) && !tls_given(files->authorities_directory))
-        SSL_CTX_set_default_verify_paths(context);
+        load_the_systems(context);
     return load(context, SSL_CTX_load_verify_file, S_IFREG, files->authorities, "CA certificates", why, why_size) &&
            load(context, SSL_CTX_load_verify_dir, S_IFDIR, files->authorities_directory, "CA certificates", why,
                 why_size);
