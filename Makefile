@@ -13,8 +13,8 @@ CTEST = ctest --preset dev --no-tests=error -j $(JOBS)
 
 .DELETE_ON_ERROR:
 .PHONY: all help setup-build setup-test setup-long setup-lint setup-bench setup-deb build release program up
-.PHONY: quick test test-long test-extra lint bench install deb clean
-.PHONY: setup-site setup-browser verify module site
+.PHONY: quick test test-long test-extra lint bench install deb dist clean
+.PHONY: setup-site setup-dist setup-browser verify module site
 
 all: build
 
@@ -32,6 +32,7 @@ help:
 	@echo 'make site       write the manual and the lessons to build/site, as a site that needs no network (MkDocs, Emscripten)'
 	@echo 'make install    build the release and install it (PREFIX, DESTDIR; SITE=no leaves out the site of the lessons)'
 	@echo 'make deb        make Debian packages in build-deb (ARGS="--pack build-release" takes that build)'
+	@echo 'make dist       make tarballs, packages and images for x86-64 and arm64 in build-dist (ARGS=--help)'
 	@echo 'make clean      remove all build directories'
 	@echo 'Missing Debian packages are installed when run by root, and named otherwise.'
 
@@ -57,6 +58,9 @@ setup-site:
 
 setup-deb:
 	@tools/setup build deb
+
+setup-dist:
+	@tools/setup dist
 
 setup-browser:
 	@tools/setup browser
@@ -130,6 +134,9 @@ install: release $(if $(MODULE),module)
 
 deb: setup-deb
 	@tools/deb $(ARGS)
+
+dist: setup-dist
+	@exec tools/dist $(ARGS)
 
 clean:
 	@rm -rf build build-*

@@ -100,17 +100,18 @@ def as_promised(command, shown, status, output):
 class Terminal(contextlib.ExitStack):
     """Of one section: what it exports and the servers that it starts last until its end."""
 
-    def __init__(self, folder):
+    def __init__(self, folder, enter=()):
         super().__init__()
-        self.folder, self.prelude, self.servers = folder, PRELUDE, []
+        self.folder, self.enter, self.prelude, self.servers = folder, enter, PRELUDE, []
 
     def start(self, command):
         # With so long a timeout a slow machine makes no answer INDETERMINATE.
         environment = {"PATH": f"{PROGRAM.parent}:{os.environ['PATH']}", "HOME": self.folder, "PREFIX": self.folder,
                        "LOCKSTEP_REQUEST_TIMEOUT": f"{PATIENCE_S}s"}
         log = self.enter_context(tempfile.NamedTemporaryFile())
-        process = subprocess.Popen(["bash", "-c", self.prelude + command], cwd=self.folder, env=environment,
-                                   stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+        process = subprocess.Popen([*self.enter, "bash", "-c", self.prelude + command], cwd=self.folder,
+                                   env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                                   start_new_session=True)
         self.callback(self.stop, process)
         return process, lambda: Path(log.name).read_text(encoding="utf-8", errors="replace")
 
@@ -153,7 +154,8 @@ class Terminal(contextlib.ExitStack):
             time.sleep(0.2)
 
 
-def run_section(section, folder):
+def run_section(section, folder, enter=()):
+    """`enter` is a command that runs its arguments in another system, such as chroot."""
     typed = []
     for mark, name, language, fenced, indented in BLOCK.findall(section):
         if mark == "file":
@@ -162,7 +164,7 @@ def run_section(section, folder):
             typed += commands(language, fenced or indented)
     if not OWN_NETWORK and any(KEEPS_RUNNING.search(command) for command, _ in typed):
         return 0
-    with Terminal(folder) as terminal:
+    with Terminal(folder, enter) as terminal:
         for command, shown in typed:
             terminal.type(command, shown)
         terminal.check_servers()
