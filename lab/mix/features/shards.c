@@ -58,7 +58,7 @@ static void act(struct mix *mix)
     const struct directory *directory = node_directory(process->node);
     uint32_t setting = mix_setting(mix, FEATURE_shards, 16);
     const char *prefix = prefixes_of_tasks[setting / 4];
-    bool has_large_values = mix_has(mix, FEATURE_suspensions) || mix_has(mix, FEATURE_reserves);
+    bool has_large_values = mix->options.greedy || mix_has(mix, FEATURE_large);
     bool is_beginning = directory_may_own_slots(directory, 0);
     if (!node_has_transfers(process->node) || (setting % 4 == 0 && directory->latest_transfer == 0))
         split(process->node);
