@@ -13,7 +13,7 @@ make       makes them, without a profile
 files      the checksums and licences, and the packages for arm64 beside those for x86-64
 debian12,  on a new system from debootstrap: the tarball with the base system alone, the tutorial with redis-cli, and
 debian13   `make up` from the source
-images     the images for x86-64, also under the manifests of containers_test.py
+images     the images for x86-64, also under the compose file of containers_test.py
 arm64      the tarball and the images for arm64, under qemu
 """
 import argparse
@@ -177,9 +177,8 @@ def images(folder, work, in_network):
         bare.stores_by_script(everything.command("redis-cli"), "7001", "7001")
     for name in ("hosts", "resolv.conf"):  # an engine makes these
         (server.root / "etc" / name).touch()
-    for manifest in ("compose", "kubernetes"):
-        run("env", f"LOCKSTEP_PROGRAM={server.root}/usr/local/bin/lockstep", sys.executable,
-            Path(SOURCE, "tests/containers_test.py"), "--only", manifest, "--root", server.root)
+    run("env", f"LOCKSTEP_PROGRAM={server.root}/usr/local/bin/lockstep", sys.executable,
+        Path(SOURCE, "tests/containers_test.py"), "--root", server.root)
 
 
 def arm64(folder, work, in_network):
