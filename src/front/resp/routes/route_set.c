@@ -51,8 +51,8 @@ static enum front_outcome look(struct front_call *call)
     struct connection *connection = call->connection;
     struct front *front = call->front;
     const struct directory_group *broker = directory_find(node_directory(front->node), span_string(BROKER_GROUP));
-    if (front_clock_ns(front, front->now_ns) >= connection->errand->until_ns ||
-        (broker != NULL && strcmp(broker->service, BROKER_SERVICE) != 0))
+    int64_t left_ns = connection->errand->until_ns - front_clock_ns(front, front->now_ns);
+    if (left_ns <= 0 || (broker != NULL && strcmp(broker->service, BROKER_SERVICE) != 0))
         return reply_ok(call);
     if (broker == NULL || !node_visit_group(front->node, broker->number))
         return look_later(call);
@@ -62,6 +62,8 @@ static enum front_outcome look(struct front_call *call)
     if (!route_mqtt_client(client, call_argument(call, NAME), call_argument(call, SOURCE)) ||
         !access_compose(command, BROKER_OP_SESSION, (struct span[]){buffer_span(client)}, 1))
         return reply_ok(call);
+    if (connection->errand->patience_ns > left_ns)
+        connection->errand->patience_ns = left_ns;
     connection->errand->parts[0].group = broker->number;
     buffer_clear(&connection->errand->parts[0].answer);
     return errand_ask(call, true, looked);
