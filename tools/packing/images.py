@@ -28,7 +28,7 @@ def check_machine() -> None:
     base = containerfile.argument("BASE")
     if not base.startswith(f"{release['ID']}:{release.get('VERSION_ID')}-"):
         raise Failure(f"the images are made of {base}, and this machine has {release['PRETTY_NAME']}. "
-                      "Make them on that release, or give --only tarball --only debs.")
+                      "Make them on that release, or give --only tarball --only debs for files that need this one.")
 
 
 def configure(root: Path, user: str, home: str) -> None:

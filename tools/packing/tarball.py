@@ -10,7 +10,7 @@ from pathlib import Path
 
 from packing import licences
 from packing.archive import compress, write_tar
-from packing.build import Build
+from packing.build import SOURCE, Build
 from packing.commands import output, run
 from packing.system import is_elf, needed_by
 
@@ -41,6 +41,8 @@ def pack(build: Build, work: Path, folder: Path) -> None:
     top = work / "files" / name
     output("cmake", "--install", build.folder, "--prefix", top, "--strip", DESTDIR="")
     run(build.cache["CMAKE_STRIP"], "--strip-debug", *top.rglob("*.a"))
+    (top / "share/lockstep/debian").mkdir()  # where the manual links to it
+    shutil.copy(SOURCE / "debian/lockstep.service", top / "share/lockstep/debian")
     text = licences.text(name, build.compiled_in() + build.system.owners(bundle(build, top)))
     for file in (top / "share/lockstep/licenses.txt", folder / f"{name}.licenses.txt"):
         file.write_text(text, encoding="utf-8")
