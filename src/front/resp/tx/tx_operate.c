@@ -548,7 +548,9 @@ enum front_outcome tx_before_drop(struct front_call *call, uint32_t group, front
     bool has_keys = front_group_has_keys(directory_find_number(node_directory(call->front->node), group));
     bool asks = may_be_asked(call->front, group);
     bool is_elsewhere = has_keys && !node_hosts(call->front->node, group);
-    bool visits = !asks && is_elsewhere && node_visit_group(call->front->node, group);
+    /* Waiting for a group that is known to be down would take a whole request timeout. */
+    bool visits = !asks && is_elsewhere && runs_elsewhere(call->front->node, group) &&
+                  node_visit_group(call->front->node, group);
     if (!asks && !is_elsewhere)
         return check_here(call, group, false, drop);
     if (!errand_begin(call->connection, &group, 1))
