@@ -6,6 +6,7 @@ split_memory_test.py MIB   gives each node that much memory, adds three nodes, a
 import glob
 import itertools
 import os
+import re
 import sys
 import tempfile
 import threading
@@ -18,6 +19,7 @@ from support.waiting import until
 IS_LONG = len(sys.argv) > 1
 LIMIT_MIB, SHARDS = (int(sys.argv[1]), 4) if IS_LONG else (64, 2)
 VALUE_BYTES, BATCH = 4000, 64
+SPARE_BYTES = 256 << 10  # less than a slice, and more than the writer adds
 FILL = "for i = ARGV[1], ARGV[2] - 1 do redis.call('set', 'key:' .. i, string.rep('x', ARGV[3])) end return 1"
 
 
@@ -33,6 +35,10 @@ def fill(port, first, end):
 
 def count(port):
     return until("DBSIZE is answered", lambda: isinstance(reply := ask(port, "DBSIZE"), int) and reply)
+
+
+def used_bytes(port):
+    return int(re.search(r"used_memory:(\d+)", ask(port, "INFO", "memory"))[1])
 
 
 def size_of_default(node):
@@ -65,7 +71,7 @@ def main():
             before = count(port)
             fill(port, 0, keys_for(85))
             # The keys that are on their way must not make the nodes evict.
-            settings = ("maxmemory", str((LIMIT_MIB << 19) * 9 // 10)), ("maxmemory-policy", "allkeys-random")
+            settings = ("maxmemory", str(used_bytes(port) + SPARE_BYTES)), ("maxmemory-policy", "allkeys-random")
             for node, setting in itertools.product(cluster.nodes, settings):
                 until("CONFIG SET", lambda at=node.port, setting=setting: ask(at, "CONFIG", "SET", *setting) == "OK")
             operator.join(3 if IS_LONG else 0)

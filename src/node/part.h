@@ -192,6 +192,8 @@ struct node_part {
     const struct roster *(*roster)(const struct node *node, uint32_t group);
     /* How much of the member's data another group here has too, for a while. Only that group's copy counts as data. */
     uint64_t (*duplicate_bytes)(const struct member *member);
+    /* How much of it is on its way to or from another group. That does not count against maxmemory. */
+    uint64_t (*moving_bytes)(const struct member *member);
     /* True while another group depends on this member's last checkpoint, and on its being where it is. The second must
      * be a function of the replicated state. */
     bool (*forbids_checkpoint)(struct member *member);

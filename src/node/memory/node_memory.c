@@ -3,6 +3,7 @@
  * The limit is each node's own, so any node that is over it proposes: a size to evict down to, which is harmless when
  * several say it. A read replica or learner does not. One proposal of a member is on its way at a time. */
 #include "base/time.h"
+#include "node/kernel/node_parts.h"
 #include "node/memory/memory_internal.h"
 #include "node/memory/memory_rules.h"
 #include "node/node_maxmemory.h"
@@ -15,9 +16,17 @@ static bool evicts(const struct member *member)
     return !member->role->is_silent && member->service->evicts != NULL && member->service->evicts(member->service_self);
 }
 
+/* Keys that two groups hold for a while count against the limit only once. */
+static uint64_t second_copies_of(const struct member *member)
+{
+    uint64_t bytes = member_duplicate_bytes(member);
+    FOR_PARTS_WITH(moving_bytes, bytes += part->moving_bytes(member));
+    return smaller(bytes, data_of(member));
+}
+
 static uint64_t own_data_of(const struct member *member)
 {
-    return data_of(member) - member_duplicate_bytes(member);
+    return data_of(member) - second_copies_of(member);
 }
 
 static struct member *largest_that_evicts(const struct node *node)
@@ -52,8 +61,9 @@ static enum node_memory own_memory(struct node *node, uint64_t bytes_max)
         bytes += member->rest.calm || bytes_max == 0 ? member->rest.bytes : data_of(member);
     }
     bytes = beyond(bytes, limit.uncounted);
-    if (bytes_max != 0 && bytes > bytes_max)
-        bytes = beyond(bytes, node_surplus(node).duplicate_bytes);
+    bool is_over = bytes_max != 0 && bytes > bytes_max;
+    for (uint32_t i = 0; is_over && i < node->member_count; i++)
+        bytes = beyond(bytes, second_copies_of(node->members[i]));
     if (bytes_max == 0 || bytes <= bytes_max)
         return cramped ? MEMORY_FULL : MEMORY_ROOM;
     struct member *largest = largest_that_evicts(node);
@@ -67,7 +77,7 @@ static enum node_memory own_memory(struct node *node, uint64_t bytes_max)
     uint64_t others = beyond(bytes, own_data_of(largest));
     member_wake(largest);
     upkeep_of(largest)->evicting = true;
-    upkeep_of(largest)->bytes_max = beyond(bytes_max, others) + member_duplicate_bytes(largest);
+    upkeep_of(largest)->bytes_max = beyond(bytes_max, others) + second_copies_of(largest);
     return cramped ? MEMORY_FULL : MEMORY_EVICTS;
 }
 

@@ -200,6 +200,18 @@ static void after_bundle(struct member *member, const struct effect_deliver *del
     }
 }
 
+/* A shard hides what it has staged or given away. But a node may execute the adoption of a slice before it hears of the
+ * giver's decision, and then neither hides the keys. */
+static uint64_t moving_bytes(const struct member *member)
+{
+    const struct kv *kv = kv_groups_keyspace(member->service, member->service_self);
+    if (kv == NULL || kv->shard.transfer.number == 0)
+        return 0;
+    const struct member *partner = node_member_of(member->node, kv->shard.transfer.partner);
+    const struct kv *giver = partner != NULL ? kv_groups_keyspace(partner->service, partner->service_self) : NULL;
+    return kv_shard_hidden_bytes(kv) + (giver != NULL ? kv_shard_adopted_early_bytes(kv, giver) : 0);
+}
+
 static const char *member_check(struct member *member)
 {
     const struct kv_shard *shard = node_shard(member->node, member->spec->group);
@@ -227,4 +239,5 @@ const struct node_part transfer_part = {
     .idle_until_ns = idle_until_ns,
     .before_deliver = transfers_see_drops,
     .after_bundle = after_bundle,
+    .moving_bytes = moving_bytes,
 };

@@ -67,6 +67,8 @@ const struct kv_shard *kv_shard_of(const struct kv *kv);
 
 /* That the hidden keys take. Until the index by slot is complete, all keys are taken for hidden. */
 uint64_t kv_shard_hidden_bytes(const struct kv *kv);
+/* That the keys take which it has adopted from `giver`, a state that is behind and still owns them. */
+uint64_t kv_shard_adopted_early_bytes(const struct kv *kv, const struct kv *giver);
 
 static inline bool kv_shard_owns_slot(const struct kv_shard *shard, uint32_t slot)
 {

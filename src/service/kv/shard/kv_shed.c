@@ -86,3 +86,24 @@ uint64_t kv_shard_hidden_bytes(const struct kv *kv)
     }
     return bytes;
 }
+
+/* Of the keys in the slots that both states own. */
+static uint64_t bytes_in_common_slots(const struct kv *kv, const struct kv_shard *other)
+{
+    uint32_t first = kv->shard.first_slot, end = kv->shard.has_range ? kv->shard.end_slot : SLOT_COUNT;
+    uint64_t bytes = 0;
+    first = other->first_slot > first ? other->first_slot : first;
+    end = other->has_range && other->end_slot < end ? other->end_slot : end;
+    for (uint32_t db = 0; db < KV_DATABASES && first < end; db++)
+        bytes += kv->slot_indexing == SLOTS_INDEXED ? kv_slots_count(kv, db, first, end).bytes
+                                                    : kv->databases[db]->bytes;
+    return bytes;
+}
+
+uint64_t kv_shard_adopted_early_bytes(const struct kv *kv, const struct kv *giver)
+{
+    if (kv->shard.transfer.decided == 0 || giver->shard.generation >= kv->shard.generation)
+        return 0;
+    uint64_t here = bytes_in_common_slots(kv, &giver->shard), there = bytes_in_common_slots(giver, &kv->shard);
+    return here < there ? here : there;
+}

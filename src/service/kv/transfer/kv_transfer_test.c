@@ -263,6 +263,27 @@ static void test_all_types_arrive_as_they_were_while_clients_write(void **state)
     }
 }
 
+static void test_a_slice_is_known_to_be_in_two_states(void **state)
+{
+    (void)state;
+    struct kv *giver = run.sides[GIVER]->kv, *behind = run.sides[MODEL]->kv;
+    assert_string_equal(update(GIVER, "MSET a 1 b 2"), "+OK|");
+    assert_string_equal(update(MODEL, "MSET a 1 b 2"), "+OK|");
+    assert_true(kv_slots_build_some(giver) && kv_slots_build_some(behind));
+    uint64_t bytes = kv_slots_count(giver, 0, 8192, SLOT_COUNT).bytes;
+    begin(8192, SLOT_COUNT, true, "");
+    open_slice(1 << 20);
+    seal();
+    assert_true(kv_slots_build_some(run.sides[RECEIVER]->kv));
+    assert_true(bytes > 0 && kv_shard_hidden_bytes(run.sides[RECEIVER]->kv) == bytes);
+    finish(GIVER, OP_TRANSFER_DECIDE, run.slice);
+    assert_int_equal(kv_shard_hidden_bytes(giver), bytes);
+    adopt();
+    assert_int_equal(kv_shard_adopted_early_bytes(run.sides[RECEIVER]->kv, giver), 0);
+    assert_int_equal(kv_shard_adopted_early_bytes(run.sides[RECEIVER]->kv, behind), bytes);
+    end();
+}
+
 /* The key a has a slot above the middle, and b one below. */
 static void test_a_key_has_one_owner_at_most(void **state)
 {
@@ -359,6 +380,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_all_types_arrive_as_they_were_while_clients_write, start, stop),
+        cmocka_unit_test_setup_teardown(test_a_slice_is_known_to_be_in_two_states, start, stop),
         cmocka_unit_test_setup_teardown(test_a_key_has_one_owner_at_most, start, stop),
         cmocka_unit_test_setup_teardown(test_a_closed_slice_opens_by_itself_and_cannot_be_decided_then, start, stop),
         cmocka_unit_test_setup_teardown(test_locks_records_and_functions_go_along, start, stop),
