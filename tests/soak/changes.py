@@ -11,7 +11,7 @@ from soak.machine import TIED
 from support.program import PROGRAM
 from support.resp import ask
 
-KINDS = ["split", "replace_member", "move", "split", "replace_replica", "transfer_leader"]
+KINDS = ["split", "replace_member", "merge", "move", "split", "replace_replica", "transfer_leader"]
 SHARDS_MAX, RESTORED_PORT = 6, 7500
 
 
@@ -20,12 +20,16 @@ class Changes:
 
     def __init__(self, cluster, seed, say):
         self.cluster, self.draw, self.say = cluster, random.Random(f"{seed} changes"), say
-        self.counts = collections.Counter()
+        self.counts, self.most_shards = collections.Counter(), 0
 
     def begin(self, window, may_grow):
-        kind = KINDS[(window - 1) % len(KINDS)]
-        if kind == "split" and not (may_grow and len(self.cluster.listing("shard")) < SHARDS_MAX):
-            kind = "move"
+        """More shards need more resources, so without `may_grow` their number only goes down and back up."""
+        kind, shards = KINDS[(window - 1) % len(KINDS)], len(self.cluster.listing("shard"))
+        self.most_shards = max(shards, self.most_shards)
+        if kind == "split" and shards >= (SHARDS_MAX if may_grow else self.most_shards):
+            kind = "merge"
+        if kind == "merge" and shards <= 2:
+            kind = "split"
         self.counts[kind] += 1
         self.say(f"the operator begins: {kind.replace('_', ' ')}")
         return Job(kind, getattr(self, kind)())
@@ -51,6 +55,11 @@ class Changes:
         count = len(self.cluster.listing("shard")) + 1
         return lambda: self.carry_out(["shard", "split", "--into", count],
                                       lambda: len(self.cluster.listing("shard")) >= count)
+
+    def merge(self):
+        count = len(self.cluster.listing("shard")) - 1
+        return lambda: self.carry_out(["shard", "merge", "--into", count],
+                                      lambda: len(self.cluster.listing("shard")) <= count)
 
     def move(self):
         def attempt():
