@@ -184,12 +184,21 @@ static bool is_foreign(void *context, struct span key)
     return kv_shard_is_foreign(context, key);
 }
 
+/* A script can publish without naming a key, but nothing may have an effect in a shard that is ready to be dropped. */
+static bool is_script_after_retirement(const struct kv *kv, struct command command)
+{
+    while (kv->shard.transfer.retired && command_unwrap(&command, &command))
+        ;
+    return kv->shard.transfer.retired && (command.op == OP_EVAL || command.op == OP_EVALSHA || command.op == OP_FCALL);
+}
+
 bool kv_shard_refuses(struct kv_call *call, const struct command *command)
 {
     struct kv *kv = call->kv;
     struct span key = span_string("");
     char refusal[SHARD_REFUSAL_SIZE];
-    if (!(command_find_key(command, is_foreign, kv, &key) || kv_shard_misses_heirs(kv, command)) ||
+    if (!(command_find_key(command, is_foreign, kv, &key) || kv_shard_misses_heirs(kv, command) ||
+          is_script_after_retirement(kv, *command)) ||
         rule_is_off(kv->spec, SHARD_OWNER_UNCHECKED))
         return false;
     (void)reply_append(call->reply, kv_shard_refusal(kv, key, refusal));

@@ -284,6 +284,15 @@ static void test_a_slice_is_known_to_be_in_two_states(void **state)
     end();
 }
 
+static void test_a_retired_shard_runs_no_script(void **state)
+{
+    (void)state;
+    assert_string_equal(update(RECEIVER, "EVAL return(1) 0"), ":1|");
+    run.number = 1;
+    finish(RECEIVER, OP_TRANSFER_RETIRE, (struct transfer_words){0});
+    assert_true(is_refusal(update(RECEIVER, "EVAL return(1) 0")));
+}
+
 /* The key a has a slot above the middle, and b one below. */
 static void test_a_key_has_one_owner_at_most(void **state)
 {
@@ -381,6 +390,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_all_types_arrive_as_they_were_while_clients_write, start, stop),
         cmocka_unit_test_setup_teardown(test_a_slice_is_known_to_be_in_two_states, start, stop),
+        cmocka_unit_test_setup_teardown(test_a_retired_shard_runs_no_script, start, stop),
         cmocka_unit_test_setup_teardown(test_a_key_has_one_owner_at_most, start, stop),
         cmocka_unit_test_setup_teardown(test_a_closed_slice_opens_by_itself_and_cannot_be_decided_then, start, stop),
         cmocka_unit_test_setup_teardown(test_locks_records_and_functions_go_along, start, stop),
