@@ -186,6 +186,9 @@ extern const struct route_kind_of_end route_ends[ROUTE_KIND_COUNT];
 
 /* --- route_mqtt.c --- */
 
+/* The present rule of that name. */
+bool routes_find_rule(const struct kv *rules, struct span name, struct route *out);
+
 struct broker_step;
 
 /* Appends the identifier of a route's session. False: the heap is full. */

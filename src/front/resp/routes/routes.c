@@ -127,8 +127,7 @@ static void target_turn(struct route_runner *runner)
 
 /* ---- all of them ---- */
 
-/* The present rule of that name. */
-static bool find_rule(const struct kv *rules, struct span name, struct route *out)
+bool routes_find_rule(const struct kv *rules, struct span name, struct route *out)
 {
     for (uint64_t rank = 0; kv_route_at(rules, rank, out); rank++)
         if (span_equal(out->name, name))
@@ -157,7 +156,7 @@ static void end_runners(struct route_runner *first, const struct kv *rules)
         struct route heir;
         uint32_t leader = rules != NULL ? leader_for_routes(runner->front) : 0;
         bool stays_here = leader != 0 && route_runs_here(runner->front, &runner->route, leader);
-        bool has_heir = stays_here && find_rule(rules, runner->route.name, &heir);
+        bool has_heir = stays_here && routes_find_rule(rules, runner->route.name, &heir);
         next = runner->next;
         close_pump(runner);
         close_source(runner);

@@ -5,7 +5,7 @@
  * they lead, the receipts of queues keep them from moving a message twice.
  *
  *     routes.c        starting and ending the routes that run here
- *     route_set.c     ROUTE.SET waits for a subscription at the MQTT broker
+ *     route_change.c  ROUTE.SET and ROUTE.DEL wait for the MQTT broker
  *     route_place.c   at which node a route runs
  *     route_line.c    a connection that has no socket
  *     route_pump.c    from a queue to the target: take, convert, then put and acknowledge in one transaction
@@ -23,7 +23,7 @@
 #include "front/resp/core/front_internal.h"
 
 /* front_part.route */
-front_control routes_take_set;
+front_control routes_take_change;
 /* At the end of the front's turn. */
 void routes_turn(struct front *front);
 int64_t routes_next_ns(const struct front *front);

@@ -244,6 +244,23 @@ static void route_set_returns_when_the_route_has_subscribed(void **state)
     }
 }
 
+static void route_del_returns_when_the_subscription_has_ended(void **state)
+{
+    (void)state;
+    struct connection *client = found();
+    ask_new_broker(client, "ROUTE.SET in FROM MQTT t TO STREAM s", "+OK");
+    bench->lose = is_of_broker;
+    ask(client, "ROUTE.DEL in", "");
+    bench->lose = NULL;
+    for (int waits = 0; connection_output(client).size == 0; waits++) {
+        assert_true(waits < 300);
+        pass(10);
+    }
+    hears(client, ":1");
+    assert_int_equal(broker_now().subscriptions, 0);
+    ask(client, "ROUTE.DEL in", ":0");
+}
+
 static void a_route_is_set_although_the_broker_is_down(void **state)
 {
     (void)state;
@@ -272,6 +289,7 @@ int main(void)
         cmocka_unit_test_teardown(only_routes_with_mqtt_at_an_end_keep_the_broker, tear_down),
         cmocka_unit_test_teardown(routes_do_not_keep_another_group_of_the_brokers_name, tear_down),
         cmocka_unit_test_teardown(route_set_returns_when_the_route_has_subscribed, tear_down),
+        cmocka_unit_test_teardown(route_del_returns_when_the_subscription_has_ended, tear_down),
         cmocka_unit_test_teardown(a_route_is_set_although_the_broker_is_down, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -15,5 +15,5 @@ const struct front_part routes_front_part = {
     .turn[PHASE_ENDS] = routes_turn,
     .next_ns = routes_next_ns,
     .is_idle = is_idle,
-    .route = routes_take_set,
+    .route = routes_take_change,
 };
