@@ -364,6 +364,11 @@ void node_arrive_birth(struct node *node, const struct node_birth *birth)
         node_lives_announce(node);
 }
 
+static bool has_list(const struct node *node, const struct peer *peer)
+{
+    return peer->connected && peer->card.cluster == node->identity.cluster;
+}
+
 /* All that are listed have stored the list, or one of them knows that they have. */
 static bool stored_by_all(const struct node *node)
 {
@@ -372,7 +377,7 @@ static bool stored_by_all(const struct node *node)
         const struct peer *peer = &node->peers[i];
         if (!is_other(peer) || listed(&node->identity, peer->id) == NULL)
             continue;
-        bool same = peer->connected && peer->card.cluster == node->identity.cluster;
+        bool same = has_list(node, peer);
         if (same && peer->card.standing == STANDING_MEMBER)
             return true;
         all = all && same;
@@ -423,13 +428,20 @@ enum node_arrival node_arrival(const struct node *node)
 
 /* ---- what it waits for ---- */
 
+static bool is_awaited(const struct node *node, const struct peer *peer)
+{
+    if (node->identity.standing == STANDING_BORN)
+        return listed(&node->identity, peer->id) != NULL && !has_list(node, peer);
+    return !is_missing(node, peer->id) && !is_member(node, peer) && !is_new(peer);
+}
+
 /* "2,3": those who have not said what is needed of them. */
 static void list_silent(const struct node *node, struct text *out)
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < node->peer_count; i++) {
         const struct peer *peer = &node->peers[i];
-        if (!is_other(peer) || is_missing(node, peer->id) || is_member(node, peer) || is_new(peer))
+        if (!is_other(peer) || !is_awaited(node, peer))
             continue;
         text_add(out, count++ == 0 ? "" : ",");
         text_add_u64(out, peer->id);

@@ -9,6 +9,7 @@
 
 #include "base/error.h"
 #include "base/time.h"
+#include "node/identity/identity_internal.h"
 #include "node/kernel/node_internal.h"
 #include "protocol/registry.h"
 #include "testing/node_testing.h"
@@ -374,6 +375,48 @@ static void nothing_new_is_said_before_all_understand_it(void **state)
     assert_int_equal(member_level(first->node->members[0]), LEVEL_NEWEST);
 }
 
+static void a_malformed_first_list_is_rejected(void **state)
+{
+    struct node *node = start(*state, 2, false)->node;
+    const struct node_birth births[] = {{.cluster = 0, .level = LEVEL_NEWEST},
+                                        {.cluster = 5, .level = LEVEL_NEWEST + 1},
+                                        {.cluster = 5, .level = LEVEL_NEWEST, .lives = span_string("short")}};
+    for (size_t i = 0; i < 3; i++)
+        node_arrive_birth(node, &births[i]);
+    assert_int_equal(node_counters(node)->rejected[REJECT_BODY], 3);
+    assert_int_equal(node->identity.standing, STANDING_NEW);
+}
+
+static void a_former_life_is_refused_at_its_greeting(void **state)
+{
+    struct bench *bench = *state;
+    uint8_t bytes[NODE_GREETING_SIZE_MAX];
+    struct greeting greeting;
+    char why[256];
+    for (uint32_t id = 1; id <= 3; id++)
+        (void)start(bench, id, true);
+    struct span former = span_of(bytes, node_greeting(bench_machine(bench, 3)->node, 1, bytes));
+    lose_disk(bench_machine(bench, 3));
+    (void)start(bench, 3, false);
+    assert_int_equal(node_greeting_read(bench_machine(bench, 1)->node, former, &greeting, why, sizeof why),
+                     ERROR_WRONG_NODE);
+    assert_int_equal(greeting.refusal, REFUSAL_FORMER);
+}
+
+static void a_beginning_cluster_names_who_has_not_stored_its_list(void **state)
+{
+    struct bench *bench = *state;
+    struct machine *first = start(bench, 1, true), *second = start(bench, 2, false);
+    assert_int_equal(machine_start(bench_machine(bench, 3), false), 0);
+    bench_connect(bench, 1, 3);
+    machine_settle(first);
+    expect_waits(first, "stored its first list; missing: 2,3");
+    assert_true(bench_carry(bench, 1, 2));
+    machine_settle(second);
+    assert_true(bench_carry(bench, 2, 1));
+    expect_waits(first, "stored its first list; missing: 3");
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -392,6 +435,9 @@ int main(void)
         TEST(a_directory_that_went_back_in_time_has_forgotten),
         TEST(an_old_disk_does_not_take_over_the_life_of_a_newer_one),
         TEST(nothing_new_is_said_before_all_understand_it),
+        TEST(a_malformed_first_list_is_rejected),
+        TEST(a_former_life_is_refused_at_its_greeting),
+        TEST(a_beginning_cluster_names_who_has_not_stored_its_list),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
