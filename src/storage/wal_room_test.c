@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -495,6 +496,114 @@ static void test_a_release_without_memory_leaves_no_hole(void **state)
     log_reopen();
 }
 
+static int (*disk_open)(struct disk *disk, const char *name, bool create, uint32_t *handle);
+static int open_error;
+
+static int open_failing(struct disk *disk, const char *name, bool create, uint32_t *handle)
+{
+    return open_error != OK ? open_error : disk_open(disk, name, create, handle);
+}
+
+static void fail_to_open(int error)
+{
+    disk_open = f.disk.door.open;
+    f.disk.door.open = open_failing;
+    open_error = error;
+}
+
+static void test_without_descriptors_records_wait_and_no_file_stays(void **state)
+{
+    (void)state;
+    size_t before = disk_testing_bytes(&f.disk);
+    fail_to_open(ERROR_BUSY);
+    while (put(GROUP, RECORD) == 1)
+        continue;
+    assert_true(wal_is_short(f.wal));
+    assert_int_equal(disk_testing_bytes(&f.disk), before);
+    open_error = OK;
+    pass(0);
+    pass(201);
+    assert_int_equal(wal_write(f.wal), 1);
+    uint64_t all = last(GROUP);
+    log_reopen();
+    assert_int_equal(f.found_count, all);
+}
+
+static void test_a_file_that_cannot_be_opened_ends_the_log(void **state)
+{
+    for (size_t size = RECORD; size <= 2 * SEGMENT; size += 2 * SEGMENT - RECORD) { /* a spare; a segment of its own */
+        uint64_t position;
+        int result = OK;
+        fail_to_open(ERROR_IO);
+        for (int i = 0; i < 20 && result >= 0; i++)
+            if ((result = wal_append(f.wal, GROUP, 1, 2, span_of(bytes, size), (struct span){0}, &position)) == OK)
+                result = wal_write(f.wal);
+        assert_int_equal(result, ERROR_IO);
+        assert_int_equal(wal_write(f.wal), ERROR_IO);
+        wal_close(f.wal);
+        char why[200];
+        assert_int_equal(wal_open(&f.wal, f.heap, &f.disk.door, &f.options, &f.condition, found, &f, why, sizeof why),
+                         ERROR_IO);
+        assert_non_null(strstr(why, "log-0000000001 cannot be opened"));
+        open_error = OK;
+        assert_int_equal(log_open(), OK);
+        assert_int_equal(f.condition, WAL_CLEAN);
+        assert_int_equal(teardown(state), 0);
+        assert_int_equal(setup(state), 0);
+    }
+}
+
+static int submit_refusing_removals(struct disk *disk, const struct disk_request *request)
+{
+    return request->op == DISK_REMOVE ? ERROR_NO_SPACE : disk_submit(disk, request);
+}
+
+static void test_a_removal_without_room_is_repeated(void **state)
+{
+    (void)state;
+    assert_int_equal(put(GROUP, SEGMENT + 1), 1); /* a segment of 1 MiB, which is not kept as a spare */
+    while (wal_counters(f.wal)->segments < 3)
+        assert_int_equal(put(GROUP, RECORD), 1);
+    disk_submit = f.disk.door.submit;
+    f.disk.door.submit = submit_refusing_removals;
+    wal_release(f.wal, GROUP, last(GROUP));
+    assert_int_equal(put(GROUP, SMALL), 1);
+    assert_true(disk_testing_bytes(&f.disk) > 1 << 20);
+    f.disk.door.submit = disk_submit;
+    pass(0);
+    pass(201);
+    assert_true(disk_testing_bytes(&f.disk) < 1 << 20);
+    log_reopen();
+}
+
+/* Somebody deletes a spare just before the log takes it for the records that wait. */
+static int now_deleting_a_spare(struct disk *disk, const struct disk_request *request)
+{
+    if (request->op == DISK_RENAME && strncmp(request->name, "log-", 4) == 0) {
+        assert_int_equal(disk_now(disk, &(struct disk_request){.op = DISK_REMOVE, .name = request->name}), OK);
+        disk->now = disk_now;
+    }
+    return disk_now(disk, request);
+}
+
+static void test_a_spare_that_was_deleted_is_replaced(void **state)
+{
+    (void)state;
+    log_fill();
+    while (put(GROUP, RECORD) == 1)
+        continue;
+    disk_now = f.disk.door.now;
+    f.disk.door.now = now_deleting_a_spare;
+    wal_release(f.wal, GROUP, wal_stored_position(f.wal, GROUP));
+    pass(0);
+    pass(201);
+    assert_true(f.disk.door.now == disk_now);
+    assert_int_equal(wal_write(f.wal), 1);
+    uint64_t all = last(GROUP);
+    log_reopen();
+    assert_int_equal(last(GROUP), all);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -519,6 +628,10 @@ int main(void)
         TEST(test_a_spare_that_gets_no_name_is_tried_again_after_a_pause),
         TEST(test_a_large_segment_that_gets_no_name_takes_no_room),
         TEST(test_a_release_without_memory_leaves_no_hole),
+        TEST(test_without_descriptors_records_wait_and_no_file_stays),
+        TEST(test_a_file_that_cannot_be_opened_ends_the_log),
+        TEST(test_a_removal_without_room_is_repeated),
+        TEST(test_a_spare_that_was_deleted_is_replaced),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

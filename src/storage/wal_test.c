@@ -14,6 +14,7 @@
 #include "base/time.h"
 #include "testing/disk_testing.h"
 #include "storage/wal_cold.h"
+#include "storage/wal_owner.h"
 
 enum { SEGMENT = 65536, GROUP = 4 };
 
@@ -734,6 +735,44 @@ static void test_forgotten_groups_make_room(void **state)
     assert_true(wal_counters(f.wal)->segments <= 4);
 }
 
+static bool found_until(void *context, const struct wal_found *record)
+{
+    found(&f, record);
+    return f.found_count < *(const uint32_t *)context;
+}
+
+static uint32_t stored_records(uint32_t count_max)
+{
+    f.found_count = 0;
+    assert_int_equal(wal_stored_records(&f.disk.door, f.heap, found_until, &count_max), OK);
+    return f.found_count;
+}
+
+static void test_a_log_tells_its_owner_and_its_records_without_being_opened(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 20; i++) { /* a block each, in two segments */
+        assert_int_equal(append(GROUP, 100), OK);
+        assert_int_equal(wal_write(f.wal), 1);
+    }
+    wal_close(f.wal);
+    f.wal = NULL;
+    assert_int_equal(stored_records(100), 20);
+    assert_int_equal(stored_records(3), 3);
+    struct disk_testing_file *first = disk_testing_file(&f.disk, "log-0000000001");
+    first->bad[0] = first->bad[5] = 1; /* its head, and a record */
+    assert_int_equal(stored_records(100), 19);
+    uint64_t cluster;
+    uint32_t node;
+    assert_int_equal(wal_stored_owner(&f.disk.door, f.heap, &cluster, &node), OK);
+    assert_true(cluster == f.options.cluster && node == f.options.node);
+    for (struct disk_testing_file *file = f.disk.files; file < f.disk.files + DISK_TESTING_FILES_MAX; file++)
+        if (file->used)
+            file->seen[20] ^= 1;
+    assert_int_equal(wal_stored_cluster(&f.disk.door, f.heap, &cluster), ERROR_NOT_FOUND);
+    assert_int_equal(first->open_count, 0);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -767,6 +806,7 @@ int main(void)
         TEST(test_memory_that_runs_out_is_an_error),
         TEST(test_the_declared_heap_is_enough),
         TEST(test_forgotten_groups_make_room),
+        TEST(test_a_log_tells_its_owner_and_its_records_without_being_opened),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

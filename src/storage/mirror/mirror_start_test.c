@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "base/crc32c.h"
 #include "base/error.h"
 #include "base/heap_system.h"
 #include "base/time.h"
@@ -760,6 +761,97 @@ static void a_creation_that_fails_late_is_undone_on_both_sides(void **state)
     states_are(MIRROR_CURRENT, MIRROR_CURRENT);
 }
 
+static void a_directory_with_other_data_is_not_overwritten(void **state)
+{
+    (void)state;
+    store(&disks[2].door, "other");
+    assert_int_equal(open_with(&disks[0], NULL), OK);
+    assert_int_equal(mirror_begin(mirror), OK);
+    assert_false(mirror_attach(mirror, 1, &disks[2].door));
+    assert_non_null(strstr(mirror_status(mirror, 1)->reason, "it holds other data"));
+    mirror_close(mirror, true);
+    disk_testing_init(&disks[0], heap, 0);
+    assert_int_equal(open_with(&disks[0], &disks[2]), ERROR_EXISTS);
+    assert_non_null(strstr(why, "the mirror B holds data that is no copy of A"));
+    holds(&disks[2].door, "other");
+}
+
+static void the_note_of_a_newer_build_is_refused(void **state)
+{
+    (void)state;
+    uint8_t *note = disk_testing_file(&disks[1], MIRROR_NOTE_NAME)->seen;
+    note[4]++; /* the version */
+    store_u32(note, crc32c(0, note + 4, DISK_ALIGNMENT - 4));
+    assert_int_equal(open_with(&disks[0], &disks[1]), ERROR_VERSION);
+    assert_non_null(strstr(why, "B, which is paired with A, has a file mirror-state of a newer build"));
+}
+
+static void no_side_is_filled_before_the_other_has_noted_that_it_is_alone(void **state)
+{
+    (void)state;
+    assert_int_equal(open_with(&disks[0], &disks[1]), OK);
+    assert_int_equal(mirror_begin(mirror), OK);
+    disks[0].fail_writes = ERROR_IO;
+    assert_true(mirror_lose(mirror, 1, "it is gone"));
+    assert_false(mirror_attach(mirror, 1, &disks[1].door));
+    assert_non_null(strstr(mirror_status(mirror, 1)->reason, "the other side cannot write"));
+    holds(&disks[1].door, "old");
+}
+
+/* ---- one call of a disk fails, at each moment in turn ---- */
+
+static struct disk sound_door;
+static int calls_left;
+
+static int open_or_fail(struct disk *disk, const char *name, bool create, uint32_t *handle)
+{
+    return calls_left-- == 0 ? ERROR_IO : sound_door.open(disk, name, create, handle);
+}
+
+static int size_or_fail(struct disk *disk, uint32_t handle, uint64_t *size)
+{
+    return calls_left-- == 0 ? ERROR_IO : sound_door.size(disk, handle, size);
+}
+
+static int list_or_fail(struct disk *disk, void (*visit)(void *context, const char *name), void *context)
+{
+    return calls_left-- == 0 ? ERROR_IO : sound_door.list(disk, visit, context);
+}
+
+/* Wherever a start or a refill has failed, a current side has all the data, or the node is told that it may not. */
+static void a_failed_call_leaves_no_stale_side_current(void **state)
+{
+    for (unsigned i = 0; i < 2 * MIRROR_SIDES; i++) {
+        unsigned side = i % MIRROR_SIDES, sides_lost = 0;
+        bool refills = i >= MIRROR_SIDES;
+        for (int call = 0; call == 0 || calls_left < 0; call++) {
+            assert_int_equal(tear_down(state), 0);
+            assert_int_equal(set_up(state), 0);
+            if (refills)
+                go_on_without(0, "new");
+            sound_door = disks[side].door;
+            disks[side].door.open = open_or_fail;
+            disks[side].door.size = size_or_fail;
+            disks[side].door.list = list_or_fail;
+            calls_left = call;
+            if (open_with(&disks[0], &disks[1]) != OK || mirror_door(mirror)->may_be_stale ||
+                mirror_begin(mirror) != OK)
+                continue;
+            if (mirror_is_rid_of(mirror, 0) && refills)
+                (void)mirror_attach(mirror, 0, &disks[0].door);
+            disks[side].door = sound_door;
+            for (unsigned k = 0; k < MIRROR_SIDES; k++) {
+                if (mirror_status(mirror, k)->state == MIRROR_CURRENT)
+                    holds(&disks[k].door, refills ? "new" : "old");
+                else
+                    sides_lost++;
+            }
+        }
+        assert_true(sides_lost > 0);
+        states_are(MIRROR_CURRENT, MIRROR_CURRENT); /* no call has failed in the last run */
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -793,6 +885,10 @@ int main(void)
         TEST(a_removed_file_is_not_found_whichever_side_fails),
         TEST(a_shortage_of_one_side_at_an_opening_costs_neither),
         TEST(a_creation_that_fails_late_is_undone_on_both_sides),
+        TEST(a_directory_with_other_data_is_not_overwritten),
+        TEST(the_note_of_a_newer_build_is_refused),
+        TEST(no_side_is_filled_before_the_other_has_noted_that_it_is_alone),
+        TEST(a_failed_call_leaves_no_stale_side_current),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
