@@ -75,12 +75,26 @@ static void the_leader_covers_what_somebody_holds(void **state)
     driver_close(&driver);
 }
 
+static void an_adopted_part_that_is_malformed_leaves_only_its_slot(void **state)
+{
+    (void)state;
+    leave_member_2_behind(25);
+    driver.members[2].auto_store = false;
+    driver_run(&driver, 300);
+    assert_true(member(2)->common.checkpoints.adopting);
+    const struct event_state adopted = {.kind = STATE_ADOPTED, .index = 20, .part = span_string("junk")};
+    replica_step(&driver, 2, (struct event){.kind = EVENT_STATE, .state = adopted});
+    assert_true(member(2)->applied == 20 && member(2)->applied_index == 20);
+    driver_close(&driver);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_laggard_adopts_a_checkpoint),
         cmocka_unit_test(an_acceptance_above_the_checkpoint_is_kept),
         cmocka_unit_test(the_leader_covers_what_somebody_holds),
+        cmocka_unit_test(an_adopted_part_that_is_malformed_leaves_only_its_slot),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -438,6 +438,47 @@ static void after_the_last_round_nobody_leads(void **state)
     assert_int_equal(member(1)->common.role, CONSENSUS_PRE_CANDIDATE);
 }
 
+static void more_holes_than_one_step_fills(void **state)
+{
+    (void)state;
+    replica_begin_with(&driver, 0);
+    replica_isolate(&driver, 0, true);
+    const struct paxos_entry entry = {.round = 1, .node = 1, .slot = PAXOS_FILLS_MAX + 2, .count = 1};
+    uint8_t bytes[RECORD_PREFIX_SIZE + MESSAGE_HEAD_SIZE_MAX];
+    struct span tail;
+    size_t size = message_encode(&paxos_records.types[PAXOS_ENTRY], &entry, bytes + RECORD_PREFIX_SIZE, &tail);
+    record_prefix_write(bytes, (uint32_t)size, PAXOS_ENTRY, CONSENSUS_SLOT);
+    const struct paxos_accept accept = {.round = 1, .last = entry.slot, .records = {bytes, RECORD_PREFIX_SIZE + size}};
+    replica_inject(&driver, 0, 1, 1, PAXOS_ACCEPT, &accept);
+    replica_elect(&driver, 1);
+    driver_run(&driver, 100);
+    assert_int_equal(member(1)->commit, PAXOS_FILLS_MAX + 2);
+    assert_int_equal(driver.members[2].index, PAXOS_FILLS_MAX + 2);
+}
+
+static void malformed_proposals_and_reports_are_rejected(void **state)
+{
+    (void)state;
+    uint8_t bytes[RECORD_PREFIX_SIZE + 4] = {0};
+    record_prefix_write(bytes, 4, PAXOS_ENTRY, CONSENSUS_SLOT);
+    const struct span records = span_of(bytes, sizeof bytes);
+    replica_begin_with(&driver, 0);
+    replica_inject(&driver, 0, 1, 1, PAXOS_ACCEPT, &(struct paxos_accept){.round = 1, .last = 1, .records = records});
+    assert_null(cell(1, 1));
+    driver.members[2].auto_store = false; /* its promise stays back */
+    replica_isolate(&driver, 0, true);
+    replica_forget_leader(&driver);
+    replica_campaign(&driver, 1);
+    driver_pump(&driver);
+    struct paxos_promise promise = {
+        .round = 2, .nonce = member(1)->common.incarnation, .from = 1, .upto = PAXOS_REPORTED_ALL, .records = records};
+    replica_inject(&driver, 2, 1, 1, PAXOS_PROMISE, &promise);
+    assert_int_equal(member(1)->common.role, CONSENSUS_CANDIDATE);
+    promise.records.size = 0;
+    replica_inject(&driver, 2, 1, 1, PAXOS_PROMISE, &promise);
+    assert_int_equal(member(1)->common.role, CONSENSUS_LEADER);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -462,6 +503,8 @@ int main(void)
         test(a_full_disk_refuses),
         test(a_cut_off_member_disturbs_nobody),
         test(check_sees_what_is_wrong),
+        test(more_holes_than_one_step_fills),
+        test(malformed_proposals_and_reports_are_rejected),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

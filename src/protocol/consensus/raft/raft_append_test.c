@@ -491,6 +491,16 @@ static void impossible_entries_are_rejected(void **state)
     replica_inject(&driver, 2, 1, driver.members[2].incarnation, RAFT_APPEND, &append);
     assert_int_equal(term_at(1, 2), 1);
     assert_int_equal(commit(1), 3);
+    /* The second entry is of an earlier term than the first. */
+    size_t size = record(bytes, &(struct raft_entry){.term = 2, .index = 4, .count = 1});
+    size += record(bytes + size, &(struct raft_entry){.term = 1, .index = 5, .count = 1});
+    append = (struct raft_append){.term = 2, .prev_index = 3, .prev_term = 1, .last = 5, .records = {bytes, size}};
+    replica_inject(&driver, 2, 1, driver.members[2].incarnation, RAFT_APPEND, &append);
+    assert_int_equal(last(1), 4);
+    /* A second "leader" of the first term. */
+    append = (struct raft_append){.term = 1, .prev_index = 3, .prev_term = 1, .last = 3};
+    replica_inject(&driver, 2, 0, driver.members[2].incarnation, RAFT_APPEND, &append);
+    assert_int_equal(replica_raft(&driver, 0)->common.role, CONSENSUS_LEADER);
     end();
 }
 

@@ -228,6 +228,33 @@ static void entries_after_an_adopted_checkpoint_stay(void **state)
     end();
 }
 
+static void an_adopted_part_that_is_malformed_leaves_only_its_index(void **state)
+{
+    (void)state;
+    begin();
+    struct raft *raft = replica_raft(&driver, 2);
+    raft->common.checkpoints.adopting = true;
+    const struct event_state adopted = {.kind = STATE_ADOPTED, .index = 9, .part = span_string("junk")};
+    replica_step(&driver, 2, (struct event){.kind = EVENT_STATE, .state = adopted});
+    assert_true(raft->applied == 9 && raft_first_index(raft) == 10 && raft->term == 1);
+    end();
+}
+
+static void an_own_part_that_is_malformed_counts_as_damage(void **state)
+{
+    (void)state;
+    begin();
+    update(0, 50);
+    replica_crash(&driver, 1);
+    driver.members[1].part.size--;
+    replica_start(&driver, 1, START_RESTARTED);
+    assert_true(replica_raft(&driver, 1)->common.recovering);
+    driver_run(&driver, 600);
+    assert_false(replica_raft(&driver, 1)->common.recovering);
+    assert_int_equal(replica_digest(&driver.members[1]), replica_digest(&driver.members[0]));
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -240,6 +267,8 @@ int main(void)
         cmocka_unit_test(failed_adoption_is_tried_again),
         cmocka_unit_test(installation_is_repeated_only_with_heartbeats),
         cmocka_unit_test(entries_after_an_adopted_checkpoint_stay),
+        cmocka_unit_test(an_adopted_part_that_is_malformed_leaves_only_its_index),
+        cmocka_unit_test(an_own_part_that_is_malformed_counts_as_damage),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
