@@ -167,6 +167,98 @@ static void another_form_names_its_build(void **state)
     assert_non_null(strstr(why, "lockstep of old"));
 }
 
+/* Records one event and reads it back. Its spans lie in `region`. */
+static struct event round_trip(struct event event)
+{
+    const struct group_spec spec = spec_of(1);
+    const struct node_options options = options_of(&spec);
+    struct recorder recorder;
+    recorder_begin(&recorder, heap_init(region, sizeof region), &options, "this build");
+    size_t at = recorder.out.size;
+    const struct node_observer observer = recorder_observer(&recorder);
+    observer.event(observer.context, GROUP, &event);
+    observer.stepped(observer.context, GROUP);
+    struct recording_step step;
+    assert_int_equal(recording_next(buffer_span(&recorder.out), &at, &step), RECORDING_STEP);
+    assert_true(step.event.kind == event.kind && step.event.late_ns == event.late_ns);
+    return step.event;
+}
+
+static void optional_fields_come_back_in_each_combination(void **state)
+{
+    (void)state;
+    for (uint64_t set = 0; set < 16; set++) {
+        const struct event_start start = {.position = 9, .doubt_ns = (int64_t)(set & 1), .numbers_from = set & 2};
+        struct event got = round_trip((struct event){.kind = EVENT_START, .start = start});
+        assert_true(got.start.position == 9 && got.start.doubt_ns == start.doubt_ns);
+        assert_int_equal(got.start.numbers_from, start.numbers_from);
+        const struct event_stored stored = {.position = 9, .cut = set & 1, .spacing = set & 2, .held_from = set & 4};
+        got = round_trip((struct event){.kind = EVENT_STORED, .late_ns = (int64_t)(set & 8), .stored = stored});
+        assert_memory_equal(&got.stored, &stored, sizeof stored);
+    }
+}
+
+static void results_and_checkpoints_come_back(void **state)
+{
+    (void)state;
+    const struct span bytes = span_string("bytes");
+    struct event got = round_trip((struct event){.kind = EVENT_RESULT, .result = {.tag = 3, .bytes = bytes}});
+    assert_true(got.result.tag == 3 && span_equal(got.result.bytes, bytes));
+    const struct event_state adopted = {STATE_ADOPTED, 4, 5, 6, {.size = 7, .digest = {8, 9, 10, 11}}, bytes};
+    got = round_trip((struct event){.kind = EVENT_STATE, .state = adopted});
+    assert_true(got.state.kind == STATE_ADOPTED && got.state.index == 4 && got.state.position == 5);
+    assert_true(got.state.digest == 6 && span_equal(got.state.part, bytes));
+    assert_memory_equal(&got.state.seal, &adopted.seal, sizeof adopted.seal);
+    const struct event_restore part = {.kind = RESTORE_PART, .origin = PART_GIVEN, .part = bytes};
+    got = round_trip((struct event){.kind = EVENT_RESTORE, .restore = part});
+    assert_true(got.restore.origin == PART_GIVEN && span_equal(got.restore.part, bytes));
+}
+
+static void a_recording_without_memory_ends_after_a_whole_step(void **state)
+{
+    (void)state;
+    const struct group_spec spec = spec_of(1);
+    const struct node_options options = options_of(&spec);
+    struct recorder recorder;
+    recorder_begin(&recorder, heap_init(region, sizeof region), &options, "this build");
+    size_t at = recorder.out.size, steps = 0;
+    const struct node_observer observer = recorder_observer(&recorder);
+    for (; !recorder.full; steps++)
+        record_turn(&observer, GROUP);
+    record_turn(&observer, GROUP);
+    while (--steps > 0)
+        expect_step(buffer_span(&recorder.out), &at, GROUP, NULL);
+    assert_int_equal(at, recorder.out.size);
+}
+
+/* Gives an item another size, and the checksum that goes with it. */
+static void reseal(uint8_t *item, uint32_t size)
+{
+    store_u32(item, size);
+    store_u32(item + 4, crc32c(0, item + 8, size));
+}
+
+static void a_malformed_head_or_group_is_refused(void **state)
+{
+    (void)state;
+    static struct recording_group groups[RECORDING_GROUPS_MAX];
+    const struct group_spec spec = spec_of(1);
+    const struct node_options options = options_of(&spec);
+    struct recorder recorder;
+    struct recording_head head;
+    char why[200];
+    recorder_begin(&recorder, heap_init(region, sizeof region), &options, "this build");
+    uint8_t *item = recorder.out.data;
+    uint32_t size = load_u32(item);
+    assert_int_equal(recording_group(span_of(item + 8, size), groups, why, sizeof why), ERROR_CORRUPT);
+    reseal(item, size - 1);
+    assert_int_equal(recording_open(buffer_span(&recorder.out), &head, groups, why, sizeof why), ERROR_CORRUPT);
+    assert_string_equal(why, "the head of the recording is malformed");
+    reseal(item, 5);
+    assert_int_equal(recording_open(buffer_span(&recorder.out), &head, groups, why, sizeof why), ERROR_INVALID);
+    assert_string_equal(why, "this is no recording of a node");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -174,6 +266,10 @@ int main(void)
         cmocka_unit_test(a_client_among_the_members_is_refused),
         cmocka_unit_test(each_new_core_is_described_before_its_first_step),
         cmocka_unit_test(another_form_names_its_build),
+        cmocka_unit_test(optional_fields_come_back_in_each_combination),
+        cmocka_unit_test(results_and_checkpoints_come_back),
+        cmocka_unit_test(a_recording_without_memory_ends_after_a_whole_step),
+        cmocka_unit_test(a_malformed_head_or_group_is_refused),
     };
     return cmocka_run_group_tests_name("recording", tests, NULL, NULL);
 }

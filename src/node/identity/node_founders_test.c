@@ -141,6 +141,17 @@ static void nor_does_it_record_or_act_on_a_list_that_nobody_confirms(void **stat
     assert_true(agrees_with(&second.card));
 }
 
+static void a_cluster_of_one_takes_no_peers(void **state)
+{
+    (void)state;
+    machine_stop(first);
+    disk_testing_free(&first->disk);
+    first->options.tagged_members = (struct identity_nodes){1, {1}};
+    assert_int_equal(start(first, 1), OK);
+    first->options.tagged_members.count = 0;
+    refuses(2, "that of a cluster of one, and --peers lists the nodes 1,2;");
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -151,6 +162,7 @@ int main(void)
         TEST(the_third_of_three_need_not_be_named),
         TEST(a_directory_of_the_first_release_does_not_start_alone),
         TEST(nor_does_it_record_or_act_on_a_list_that_nobody_confirms),
+        TEST(a_cluster_of_one_takes_no_peers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -91,11 +91,23 @@ static void a_restart_withdraws_the_old_ports(void **state)
     assert_false(teller_status().cluster_mode);
 }
 
+static void a_front_may_have_a_host_of_its_own(void **state)
+{
+    (void)state;
+    node_set_front_host(teller, "mqtt", span_of((const uint8_t[]){192, 0, 2, 7}, 4));
+    node_set_front_host(teller, "dns", span_of((const uint8_t[16]){0x20, 1, 0xd, 0xb8, [9] = 0xa, [15] = 7}, 16));
+    connect_them();
+    expect_address(listener, 2, "mqtt", true, "192.0.2.7:8883");
+    expect_address(listener, 2, "dns", false, "[2001:db8:0:0:a:0:0:7]:53");
+    assert_true(span_equal(node_client_address(teller), span_string("[::1]:7002")));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_peer_learns_the_open_ports, setup, teardown),
         cmocka_unit_test_setup_teardown(a_restart_withdraws_the_old_ports, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_front_may_have_a_host_of_its_own, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "base/crc32c.h"
 #include "base/error.h"
 #include "base/test_seed.h"
 #include "base/time.h"
@@ -867,6 +868,72 @@ static void ablations_are_for_the_laboratory(void **state)
     assert_non_null(strstr(machine->why, "laboratory"));
 }
 
+static void refuses_to_start(struct machine *machine, int error, const char *words)
+{
+    assert_int_equal(machine_start(machine, true), error);
+    if (strstr(machine->why, words) == NULL)
+        fail_msg("'%s' does not say '%s'", machine->why, words);
+}
+
+static const char *forbidden;
+
+static int open_unless_forbidden(struct disk *disk, const char *name, bool create, uint32_t *handle)
+{
+    bool fails = strncmp(name, forbidden, strlen(forbidden)) == 0;
+    return fails ? ERROR_PERMISSION : sound_disk.open(disk, name, create, handle);
+}
+
+static void a_start_says_why_it_cannot_use_its_directory(void **state)
+{
+    struct machine *machine = bench_machine(*state, 1);
+    machine->options.cluster_name = "some";
+    add(started(*state, 1), 1);
+    machine_stop(machine);
+    sound_disk = machine->disk.door;
+    machine->disk.door.open = open_unless_forbidden;
+    forbidden = "identity";
+    refuses_to_start(machine, ERROR_PERMISSION, "the file identity cannot be read");
+    forbidden = "inventory";
+    refuses_to_start(machine, ERROR_PERMISSION, "the file inventory cannot be opened");
+    machine->disk.door = sound_disk;
+    struct protocol other = puppet_protocol;
+    other.name = "other";
+    machine->spec.protocol = &other;
+    refuses_to_start(machine, ERROR_WRONG_CLUSTER, "with the protocol puppet, and this node is started with other");
+    for (size_t copy = 0; copy < 2; copy++) {
+        uint8_t *bytes = disk_testing_file(&machine->disk, "identity")->seen + copy * DISK_ALIGNMENT;
+        bytes[4] = LEVEL_NEWEST + 1;
+        store_u32(bytes, crc32c(0, bytes + 4, DISK_ALIGNMENT - 4));
+    }
+    refuses_to_start(machine, ERROR_VERSION, "written by a newer build");
+}
+
+static bool restore_nothing(void *self, struct span bytes)
+{
+    (void)self;
+    (void)bytes;
+    return false;
+}
+
+/* As when a newer build has written it. It is neither taken for damage nor loaded in part. */
+static void a_whole_checkpoint_that_the_service_cannot_load_stops_the_node(void **state)
+{
+    static struct service older;
+    struct machine *adopter = bench_machine(*state, 1), *holder = bench_machine(*state, 2);
+    older = tally_service;
+    older.restore_next = restore_nothing;
+    adopter->spec.service = &older;
+    holders(*state, false);
+    give_order(adopter, ADOPT_FROM_2);
+    bench_advance(*state, NS_PER_S);
+    assert_non_null(strstr(node_failure(adopter->node), "the adopted checkpoint cannot be loaded"));
+    machine_stop(holder);
+    holder->spec.service = &older;
+    refuses_to_start(holder, ERROR_CORRUPT, "at index 2 is whole, and this build cannot load it");
+    holder->spec.service = &tally_service;
+    assert_int_equal(machine_tally(started(*state, 2))->total, 42);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -902,6 +969,8 @@ int main(void)
         TEST(a_node_alone_starts_first_without_init),
         TEST(anothers_directory_is_refused),
         TEST(ablations_are_for_the_laboratory),
+        TEST(a_start_says_why_it_cannot_use_its_directory),
+        TEST(a_whole_checkpoint_that_the_service_cannot_load_stops_the_node),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -417,7 +417,7 @@ static void greetings_are_refused_with_a_reason(void **state)
         {ERROR_WRONG_CLUSTER, "another cluster", good}, {ERROR_VERSION, "speaks levels", good},
         {ERROR_WRONG_NODE, "node id", good}, {ERROR_INVALID, "no greeting", good},
         {ERROR_INVALID, "no greeting", good}, {ERROR_INVALID, "no lockstep greeting", good},
-        {ERROR_EXISTS, "own number", good},
+        {ERROR_EXISTS, "own number", good}, {ERROR_VERSION, "speaks levels", good},
     };
     cases[1].header.position = LEVEL_NEWEST + 1;
     cases[2].header.sender = 9;
@@ -426,13 +426,18 @@ static void greetings_are_refused_with_a_reason(void **state)
     cases[4].header.length = NODE_GREETING_SIZE_MAX;
     cases[5].header.magic++;
     cases[6].header.sender = 2; /* itself */
+    cases[7].header.version = LEVEL_OLDEST;
     for (uint32_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         memcpy(bytes + HEADER_SIZE, i == 0 ? other.data : body.data, body.size);
         header_seal(0, &cases[i].header, i == 0 ? other : body, (struct span){0}, bytes);
         assert_int_equal(read_greeting(bench, bytes, size, &greeting, why), cases[i].error);
         assert_non_null(strstr(why, cases[i].word));
     }
-    memcpy(bytes + HEADER_SIZE, own, body.size);
+    struct header cut = good; /* a byte of the card is left */
+    cut.length = (uint32_t)strlen((const char *)own) + 2;
+    header_seal(0, &cut, span_of(own, cut.length), (struct span){0}, bytes);
+    assert_int_equal(read_greeting(bench, bytes, size, &greeting, why), ERROR_INVALID);
+    assert_non_null(strstr(why, "makes no sense"));
     header_seal(0, &good, body, (struct span){0}, bytes);
     bytes[HEADER_SIZE] ^= 1;
     assert_int_equal(read_greeting(bench, bytes, size, &greeting, why), ERROR_CORRUPT);
@@ -489,6 +494,56 @@ static void a_message_above_the_own_limit_needs_memory_and_trust(void **state)
     assert_false(refuses_message_of(*state, 100));
 }
 
+static void a_socket_may_take_a_part_of_the_output(void **state)
+{
+    struct machine *sender = bench_machine(*state, 1), *receiver = bench_machine(*state, 2);
+    uint8_t *stream = malloc(2 * LARGE);
+    size_t size = 0;
+    send_both(*state, 1);
+    for (struct span out; (out = node_output(sender->node, 2)).size > 0;) {
+        size_t taken = out.size < 100000 ? out.size : 100000;
+        memcpy(stream + size, out.data, taken);
+        size += taken;
+        node_output_sent(sender->node, 2, taken);
+    }
+    assert_int_equal(node_receive(receiver->node, 1, stream, size), size);
+    machine_turn(receiver);
+    got(puppet_nth(machine_puppet(receiver), EVENT_MESSAGE, 1), 1, LARGE);
+    free(stream);
+}
+
+static void of_a_connection_that_flaps_the_last_state_counts(void **state)
+{
+    struct machine *machine = bench_machine(*state, 1);
+    for (int i = 0; i < 200; i++) {
+        bench_connect(*state, 1, 2);
+        node_peer_lost(machine->node, 2);
+    }
+    machine_turn(machine);
+    assert_int_equal(puppet_last(machine_puppet(machine), EVENT_PEER)->b, PEER_LOST);
+}
+
+static void large_after_a_record(struct puppet *puppet, const struct event *event, struct effects *out)
+{
+    (void)puppet;
+    if (event->kind != EVENT_REQUEST)
+        return;
+    uint64_t position = puppet_mark(out, 1);
+    puppet_send(out, 2, 1, 2 * LARGE)->after = position;
+}
+
+static void a_large_message_may_wait_for_the_disk(void **state)
+{
+    struct machine *sender = bench_machine(*state, 1);
+    machine_puppet(sender)->script = large_after_a_record;
+    machine_request(sender, true, TALLY_GET, 0, 1);
+    machine_turn(sender);
+    assert_int_equal(node_output(sender->node, 2).size, 0);
+    bench_settle(*state);
+    got(puppet_nth(machine_puppet(bench_machine(*state, 2)), EVENT_MESSAGE, 0), 1, 2 * LARGE);
+    assert_int_equal(sender->node->members[0]->held.capacity, 0);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -512,6 +567,9 @@ int main(void)
         TEST(who_is_not_known_there_is_told_so),
         TEST(who_looks_for_another_node_is_told_so),
         TEST(greetings_are_refused_with_a_reason),
+        TEST(a_socket_may_take_a_part_of_the_output),
+        TEST(of_a_connection_that_flaps_the_last_state_counts),
+        TEST(a_large_message_may_wait_for_the_disk),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

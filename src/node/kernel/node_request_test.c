@@ -11,6 +11,7 @@
 #include "base/number.h"
 #include "base/time.h"
 #include "node/kernel/node_lane.h"
+#include "node/node_stop.h"
 #include "testing/node_testing.h"
 
 static int set_up(void **state)
@@ -706,6 +707,36 @@ static void calls_come_back_as_requests(void **state)
     assert_int_equal(seen->a, REQUEST_CALL);
 }
 
+static void a_large_command_is_still_there_for_its_answer(void **state)
+{
+    static const uint8_t padding[2 * POOL_BUFFER_BYTES_MAX];
+    struct machine *machine = started(state);
+    struct told told = {.node = machine->node};
+    node_set_door(machine->node, &(struct node_door){.context = &told, .answer = tells_its_command});
+    struct buffer *out = node_request_begin(machine->node, BENCH_GROUP, false);
+    size_t at = command_begin(out, TALLY_ADD, 0, 2);
+    assert_true(command_argument(out, span_string("7")) && command_argument(out, span_of(padding, sizeof padding)));
+    command_end(out, at);
+    node_request_commit(machine->node, BENCH_GROUP, false, 1);
+    machine_settle(machine);
+    assert_true(told.count == 1 && told.arguments[0] == 7);
+}
+
+static void a_node_alone_owes_a_tick_until_it_is_logged(void **state)
+{
+    struct machine *machine = started(state);
+    int64_t *now_ns = &machine->bench->now_ns;
+    machine_request(machine, false, TALLY_WAKE, *now_ns + machine->wall_ahead_ns + NS_PER_S, 1);
+    machine_settle(machine);
+    assert_false(node_owes_tick(machine->node, *now_ns));
+    *now_ns += 2 * NS_PER_S; /* the process has stood still */
+    machine_turn(machine);
+    assert_true(node_owes_tick(machine->node, *now_ns));
+    machine_settle(machine);
+    assert_int_equal(machine_tally(machine)->ticks, 1);
+    assert_false(node_owes_tick(machine->node, *now_ns));
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -742,6 +773,8 @@ int main(void)
         TEST(all_counts_of_a_turn_are_asked),
         TEST(a_count_has_a_deadline),
         TEST(calls_come_back_as_requests),
+        TEST(a_large_command_is_still_there_for_its_answer),
+        TEST(a_node_alone_owes_a_tick_until_it_is_logged),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

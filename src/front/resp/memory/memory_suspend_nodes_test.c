@@ -315,6 +315,28 @@ static void a_node_that_cannot_hold_default_stops(void **state)
     restart_third_whole(12 * MIB);
 }
 
+/* Only a member that starts can store its loss. */
+static void a_member_that_does_not_fit_is_still_told_of_a_damaged_log(void **state)
+{
+    (void)state;
+    save_both_groups_at_third();
+    ask_slowly(3, "SET a:later w;SET a:latest w;SET small 1", "+OK +OK +OK");
+    uint64_t since = node_at(3)->identity.since;
+    stop(3);
+    struct disk_testing_file *files = bench_machine(bench, 3)->disk.files;
+    for (struct disk_testing_file *file = files; file < files + DISK_TESTING_FILES_MAX; file++)
+        for (size_t at = 0; strncmp(file->name, "log-", 4) == 0 && at + 7 <= file->size; at++)
+            file->bad[at / DISK_ALIGNMENT] |= memcmp(file->seen + at, "a:later", 7) == 0;
+    start_with_memory(3, 3 * MIB);
+    assert_null(node_failure(node_at(3)));
+    assert_true(node_at(3)->identity.since > since);
+    restart_third(12 * MIB);
+    stop(1);
+    pass(3000);
+    ask_slowly(3, "GET a:later;INCR a:n", "$1 w :1");
+    start_with_memory(1, 12 * MIB);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -330,6 +352,7 @@ int main(void)
         cmocka_unit_test_teardown(a_node_forwards_the_commands_of_a_suspended_shard, tear_down),
         cmocka_unit_test_teardown(a_group_whose_leader_is_suspended_at_rest_elects_another, tear_down),
         cmocka_unit_test_teardown(a_node_that_cannot_hold_default_stops, tear_down),
+        cmocka_unit_test_teardown(a_member_that_does_not_fit_is_still_told_of_a_damaged_log, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
