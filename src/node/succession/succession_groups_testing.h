@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "node/directory/directory.h"
+#include "node/node_transfers.h"
 #include "node/succession/succession_testing.h"
 #include "service/commands.h"
 #include "service/directory/kv_groups.h"
@@ -131,6 +132,16 @@ static inline void move(uint32_t at, const char *members)
 {
     plan(at, members);
     comes_to(members);
+}
+
+/* Returns when it has ended. */
+static inline void transfer(struct transfer_request request)
+{
+    if (!node_transfer_begin(node_at(1), &request, ++cookie, why))
+        fail_msg("%s", why);
+    assert_int_equal(answer_at(1)[0], '+');
+    pass(1000);
+    assert_int_equal(node_directory(node_at(1))->transfer_count, 0);
 }
 
 static inline void restart_without(uint32_t id, const char *files)
