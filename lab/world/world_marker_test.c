@@ -177,6 +177,8 @@ static void apply(uint32_t group, const struct stream_delivery *delivery)
                                .keys = revival_items(run.revivals[group])};
         memcpy(cut->needs, run.needs[group], sizeof cut->needs);
     }
+    if (group == 0 && status.marker.round != before.round)
+        assert_int_equal(marker_round_proposed(delivery), status.marker.round);
     if (group == 0)
         note_pause(&before, &status.marker, delivery->time_ns);
     cut->whole = marker_is_whole(&status.marker);

@@ -1,8 +1,9 @@
-/* Choosing between a member's log and a follower that has nothing but its checkpoint (salvage.h). */
+/* Choosing between a member's log and a follower that has nothing but its checkpoint, and finding the copies of a node
+ * that has lost its file "groups" (salvage.h). */
 #include "node/backup/salvage.h"
 
 #include "base/heap_system.h"
-#include "node/succession/succession_testing.h"
+#include "node/succession/succession_groups_testing.h"
 
 enum { VOTERS = 3, FOLLOWER = 4, STALE_WRITES = 12 };
 
@@ -112,6 +113,71 @@ static void a_log_that_goes_on_from_the_checkpoint_wins(void **state)
     assert_int_equal(machine_tally(bench_machine(bench, 1))->total, total);
 }
 
+/* ---- without the file "groups" ---- */
+
+/* From the first so many nodes, as `lockstep recover` does. The memory is that of the bench. */
+static struct salvage salvage_without_note_of_first(uint32_t count)
+{
+    struct heap *heap = bench_machine(bench, 1)->heap;
+    struct salvage salvage = {0};
+    for (uint32_t id = 1; id <= count; id++)
+        assert_true(salvage_add_first(&salvage, node_at(id), "", heap));
+    assert_false(node_hosts(node_at(1), group));
+    for (uint32_t id = 1; id <= count; id++)
+        assert_true(salvage_find_groups(&salvage, node_at(id)) && salvage_add(&salvage, node_at(id), "", heap));
+    assert_int_equal(salvage.count, 2 * count);
+    return salvage;
+}
+
+static void a_member_still_gives_its_copy(void **state)
+{
+    protocol_name = *state;
+    found_cluster(CLUSTER);
+    create(2);
+    move(1, "13");
+    restart_without(1, "groups");
+    const struct salvage salvage = salvage_without_note_of_first(1);
+    const struct salvaged_copy *copy = salvage_of_group(&salvage, group);
+    assert_false(copy->may_be_left);
+    assert_int_equal(revival_items(copy->revival), 1);
+}
+
+/* Node 1 stops before it lets the group go. */
+static void the_copy_of_a_node_that_has_left_is_suspect_and_yields(void **state)
+{
+    protocol_name = *state;
+    for (uint32_t count = 1; count <= 2; count++) {
+        found_cluster(CLUSTER);
+        create(2);
+        plan(1, "23");
+        pass(1000);
+        restart_without(1, "groups");
+        restart_without(2, "none");
+        const struct salvage salvage = salvage_without_note_of_first(count);
+        const struct salvaged_copy *copy = salvage_of_group(&salvage, group);
+        assert_ptr_equal(copy->node, node_at(count));
+        assert_int_equal(copy->may_be_left, count == 1);
+        if (count == 1)
+            tear_down(state);
+    }
+}
+
+/* ---- the nodes of the new cluster ---- */
+
+static void followers_count_and_replicas_do_not(void **state)
+{
+    const struct replica replica = {.node = FOLLOWER + 1};
+    found_with_follower(*state);
+    assert_true(node_admit_replica(node_at(1), &(struct seat){.node = replica.node}, &replica, COOKIE_OF_PLANS, why));
+    pass(500);
+    reopen(1);
+    struct revival *revival = revival_salvage(node_at(1), BENCH_GROUP, &(struct learner_checkpoints){0},
+                                              bench_machine(bench, 1)->heap, &(struct log_tail){0});
+    assert_int_equal(revival_follower_count(revival), 1);
+    revival_set_followers(revival, FOLLOWER, NODES);
+    assert_int_equal(revival_follower_count(revival), NODES - VOTERS);
+}
+
 #define UNDER(protocol, test) cmocka_unit_test_prestate_setup_teardown(test, NULL, tear_down, protocol)
 
 int main(void)
@@ -123,6 +189,9 @@ int main(void)
         UNDER(paxos, the_same_writes_in_another_order_lose_to_the_checkpoint),
         UNDER(raft, a_log_that_goes_on_from_the_checkpoint_wins),
         UNDER(paxos, a_log_that_goes_on_from_the_checkpoint_wins),
+        UNDER(raft, a_member_still_gives_its_copy),
+        UNDER(paxos, the_copy_of_a_node_that_has_left_is_suspect_and_yields),
+        UNDER(raft, followers_count_and_replicas_do_not),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
