@@ -63,16 +63,28 @@ static void nor_while_one_is_missing(void **state)
     ask(admin, "SHARD.LIST", "*state $2 ok *");
 }
 
+static void nor_while_the_operator_wants_more_copies_than_there_are_nodes(void **state)
+{
+    (void)state;
+    found();
+    struct connection *admin = shard_and_pause();
+    ask(admin, "SHARD.SET copies 5", "+OK");
+    ask(admin, "SHARD.LIST", "*state $8 degraded *");
+}
+
+/* The names differ only beyond the length that a report has room for. */
+#define ZONE(end) "a-region-with-a-very-long-name-and-its-zone-" end
+
 static void nor_while_one_zone_has_its_quorum(void **state)
 {
     (void)state;
     prepare(0);
     for (uint32_t id = 1; id <= NODES; id++)
-        bench_machine(bench, id)->options.zone = id < NODES ? "east" : "west";
+        bench_machine(bench, id)->options.zone = id < NODES ? ZONE("east") : ZONE("west");
     start_and_join(true);
     struct connection *admin = shard_and_pause();
     ask(admin, "SHARD.LIST", "*state $8 degraded *");
-    bench_machine(bench, 1)->options.zone = "north";
+    bench_machine(bench, 1)->options.zone = ZONE("north");
     pass(2000);
     ask(admin, "SHARD.LIST", "*state $2 ok *");
 }
@@ -83,6 +95,7 @@ int main(void)
         cmocka_unit_test_teardown(not_while_a_copy_is_down, tear_down),
         cmocka_unit_test_teardown(nor_while_one_lacks_commands, tear_down),
         cmocka_unit_test_teardown(nor_while_one_is_missing, tear_down),
+        cmocka_unit_test_teardown(nor_while_the_operator_wants_more_copies_than_there_are_nodes, tear_down),
         cmocka_unit_test_teardown(nor_while_one_zone_has_its_quorum, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,4 +1,5 @@
-/* Requests to the balancer that are ordered while it finds an earlier one fulfilled, at three whole nodes. */
+/* Requests to the balancer that are ordered while it finds an earlier one fulfilled, and those that it gives up, at
+ * three whole nodes. */
 #include "front/resp/groups/groups_nodes_test.h"
 #include "node/node_members.h"
 
@@ -151,6 +152,76 @@ static void nor_at_one_that_has_just_caught_up(void **state)
     split_into_three_at(late);
 }
 
+/* ---- requests that end early ---- */
+
+static bool is_of_new_shard(struct bench *network, const struct header *header)
+{
+    (void)network;
+    return header->group == SHARD + 1 && header->kind == HEADER_MESSAGE;
+}
+
+static void a_cancelled_split_stops_its_transfer(void **state)
+{
+    (void)state;
+    struct connection *admin = found_paused();
+    bench->lose = is_of_new_shard;
+    ask(admin, "SET a 1;SHARD.SPLIT INTO 2", "+OK +OK");
+    pass(3000);
+    ask(admin, "SHARD.LIST", "*stalled*");
+    ask(admin, "SHARD.CANCEL", "+OK");
+    pass(1000);
+    bench->lose = NULL;
+    pass(3000);
+    assert_int_equal(node_directory(node_at(1))->transfer_count, 0);
+    ask(admin, "SHARD.STATUS", "*pending :0 *were cancelled*");
+    ask(admin, "GET a", "$1 1");
+    assert_int_equal(front_group_of_key(fronts[1], span_string("a")), SHARD);
+}
+
+/* No node has room for a second copy of the key "a". */
+static void fill_nodes(struct connection *admin)
+{
+    ask(admin, "SHARD.PAUSE;SETRANGE a 900000 x", "+OK :900001");
+    for (uint32_t id = 1; id <= NODES; id++)
+        bench_machine(bench, id)->options.memory_bytes = node_data_bytes(node_at(id)) / 10 * 22;
+    pass(2000);
+}
+
+static void a_split_without_room_is_given_up(void **state)
+{
+    (void)state;
+    struct connection *admin = found_paused();
+    fill_nodes(admin);
+    ask(admin, "SHARD.SPLIT INTO 2", "+OK");
+    pass(35000);
+    ask(admin, "SHARD.STATUS", "*pending :0 *was given up, because the receiver's nodes have no room*");
+    ask(admin, "STRLEN a", ":900001");
+}
+
+static void below_the_level_of_transfers_a_split_copies_the_shard_or_is_refused(void **state)
+{
+    (void)state;
+    prepare(0);
+    for (uint32_t id = 1; id <= NODES; id++) {
+        bench_machine(bench, id)->options.holds_level = true;
+        start(id, true);
+        node_at(id)->members[0]->sessions.level = LEVEL_TRANSFERS - 1;
+        node_at(id)->identity.birth_level = node_at(id)->identity.level = LEVEL_TRANSFERS - 1;
+    }
+    bench_connect(bench, 1, 2);
+    join_third();
+    struct connection *admin = connect_to(1);
+    ask(admin, "MSET a 1 b 2;SHARD.SPLIT INTO 2", "+OK +OK");
+    pass(6000);
+    assert_int_equal(node_directory(node_at(1))->shard_count, 2);
+    assert_int_equal(node_directory(node_at(1))->latest_transfer, 0);
+    ask(admin, "MGET a b", "\\*2 $1 1 $1 2");
+    fill_nodes(admin);
+    ask(admin, "SHARD.SPLIT shard-2", "+OK");
+    pass(3000);
+    ask(admin, "SHARD.STATUS", "*pending :0 *cannot split*");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -160,6 +231,9 @@ int main(void)
         cmocka_unit_test_teardown(equal_splits_both_succeed, tear_down),
         cmocka_unit_test_teardown(a_split_at_a_lagging_node_does_not_add_up, tear_down),
         cmocka_unit_test_teardown(nor_at_one_that_has_just_caught_up, tear_down),
+        cmocka_unit_test_teardown(a_cancelled_split_stops_its_transfer, tear_down),
+        cmocka_unit_test_teardown(a_split_without_room_is_given_up, tear_down),
+        cmocka_unit_test_teardown(below_the_level_of_transfers_a_split_copies_the_shard_or_is_refused, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
