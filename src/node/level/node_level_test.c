@@ -50,11 +50,31 @@ static void the_check_finds_a_level_that_is_not_recorded(void **state)
     }
 }
 
+static void a_node_stops_at_a_level_that_it_does_not_speak(void **state)
+{
+    (void)state;
+    struct bench *bench = bench_create(2, &puppet_protocol, &tally_service);
+    struct node *node = upgrade(bench, NULL, LEVEL_NEWEST);
+    uint8_t level[4];
+    store_u32(level, LEVEL_NEWEST + 1);
+    struct buffer *out = node_request_begin(node, BENCH_GROUP, false);
+    size_t at = command_begin(out, OP_LEVEL, 0, 1);
+    assert_true(command_argument(out, span_of(level, sizeof level)));
+    command_end(out, at);
+    node_request_commit(node, BENCH_GROUP, false, NODE_COOKIE_OWN);
+    machine_settle(bench_machine(bench, 1));
+    assert_non_null(node_failure(node));
+    assert_non_null(strstr(node_failure(node), "a level that this build does not speak"));
+    assert_int_equal(node->identity.level, LEVEL_NEWEST);
+    bench_free(bench);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(without_the_rule_an_older_member_is_left_behind),
         cmocka_unit_test(the_check_finds_a_level_that_is_not_recorded),
+        cmocka_unit_test(a_node_stops_at_a_level_that_it_does_not_speak),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,6 +5,7 @@
 
 #include <cmocka.h>
 
+#include "base/error.h"
 #include "node/scrub/scrub_internal.h"
 #include "protocol/registry.h"
 #include "testing/node_testing.h"
@@ -127,6 +128,31 @@ static void a_leader_that_differs_is_refilled_and_the_next_one_ends_the_pass(voi
     assert_true(status(other).counters.compared_groups > 0);
     assert_int_equal(status(other).groups_left, 0);
     assert_int_equal(scrub_all(), 0);
+}
+
+static int (*do_on_disk)(struct disk *disk, const struct disk_request *request);
+
+static int refuse_renaming(struct disk *disk, const struct disk_request *request)
+{
+    return request->op == DISK_RENAME ? ERROR_IO : do_on_disk(disk, request);
+}
+
+/* A restart would only load the wrong state again. */
+static void who_cannot_set_its_checkpoint_aside_asks_for_an_empty_directory(void **state)
+{
+    (void)state;
+    uint32_t leader = begin("raft", 3);
+    struct machine *wrong = at(leader % 3 + 1);
+    machine_tally(wrong)->total ^= 1;
+    node_checkpoint_ask(wrong->node, BENCH_GROUP);
+    pass(200);
+    do_on_disk = wrong->disk.door.now;
+    wrong->disk.door.now = refuse_renaming;
+    node_scrub_ask(at(leader)->node, 0);
+    bench_advance(bench, 4 * NS_PER_S);
+    assert_non_null(node_failure(wrong->node));
+    assert_non_null(strstr(node_failure(wrong->node), "an empty data directory"));
+    assert_false(node_begins_anew(wrong->node));
 }
 
 static void of_two_members_neither_goes(void **state)
@@ -442,6 +468,7 @@ int main(void)
                                                  end, raft),
         cmocka_unit_test_prestate_setup_teardown(a_leader_that_differs_is_refilled_and_the_next_one_ends_the_pass, NULL,
                                                  end, paxos),
+        cmocka_unit_test_teardown(who_cannot_set_its_checkpoint_aside_asks_for_an_empty_directory, end),
         cmocka_unit_test_teardown(of_two_members_neither_goes, end),
         cmocka_unit_test_teardown(nobody_goes_while_the_third_is_away, end),
         cmocka_unit_test_teardown(the_marks_of_one_pass_are_kept_up_to_a_limit, end),

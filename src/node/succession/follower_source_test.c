@@ -1,5 +1,6 @@
 /* Followers on a bench whose connections are made and closed as the nodes ask for them. */
 #include "base/time.h"
+#include "node/node_copy.h"
 #include "node/presence/presence_rules.h"
 #include "node/succession/succession_testing.h"
 #include "node/time/time_internal.h"
@@ -135,12 +136,14 @@ static void only_the_leader_among_the_voters_shortens_a_replicas_lag(void **stat
     uint32_t leader = replica->orderer, source = succession_of(replica)->source.node;
     assert_true(leader != 0 && source != leader && source <= VOTERS);
     assert_in_range(copy_at(NODES).lag_ns, 0, 2 * NS_PER_S);
+    assert_false(node_copy_has_lost_leader(node_at(NODES), BENCH_GROUP));
     add_at(1, 60);
     assert_in_range(copy_at(NODES).lag_ns, 0, 2 * NS_PER_S);
 
     for (uint32_t id = 1; id <= VOTERS; id++)
         machine_stop(bench_machine(bench, id));
     pass_on_demand(5000);
+    assert_true(node_copy_has_lost_leader(node_at(NODES), BENCH_GROUP));
     const struct fill_feed feed = {.age_ms = 0, .end = replica->state_index, .orderer = leader};
     member_note_age(replica, source, &feed);
     assert_true(copy_at(NODES).lag_ns >= 4 * NS_PER_S);

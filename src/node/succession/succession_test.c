@@ -221,6 +221,39 @@ static void what_would_weaken_the_group_is_refused(void **state)
     assert_non_null(strstr(why, "a quorum is 2"));
 }
 
+#define expect_refusal(done, words) (assert_false(done), assert_non_null(strstr(why, words)))
+
+static void a_number_that_is_taken_or_a_list_too_long_is_refused(void **state)
+{
+    (void)state;
+    struct node *node = node_at(1);
+    join(6);
+    expect_refusal(node_admit(node, &(struct seat){.node = 5}, COOKIE_OF_PLANS, why), "take one above 6");
+    expect_refusal(node_dismiss(node, 2, COOKIE_OF_PLANS, why), "plan the members without it");
+    expect_refusal(node_plan_check(node, PLAN(.member_count = ROSTER_MEMBERS_MAX + 1), why), "clusters of at most");
+    expect_refusal(node_plan_voters(node, NULL, 0, COOKIE_OF_PLANS, why), "a group has 1 to");
+}
+
+static void a_gateway_keeps_its_number_and_the_answers_that_it_compares(void **state)
+{
+    (void)state;
+    struct node *node = node_at(1);
+    join(5);
+    struct peer *gateway = node_peer_of(node, 5);
+    gateway->kind = PEER_KIND_GATEWAY;
+    gateway->card.vote = FOUNDERS;
+    expect_refusal(node_admit(node, &(struct seat){.node = 5}, COOKIE_OF_PLANS, why), "the number of a gateway");
+    expect_refusal(node_plan_check(node, &(struct member_plan){.group = BENCH_GROUP, MEMBERS(1, 2, 3)}, why),
+                   "lower its --vote");
+}
+
+static void no_member_changes_below_the_level(void **state)
+{
+    (void)state;
+    found_and_hold_at(LEVEL_OPERATED - 1);
+    expect_refusal(node_plan_check(node_at(1), PLAN(MEMBERS(1, 2, 3)), why), "upgrade all nodes first");
+}
+
 static void a_learner_beyond_the_last_seat_is_refused(void **state)
 {
     (void)state;
@@ -285,6 +318,9 @@ int main(void)
         cmocka_unit_test_teardown(who_has_lost_its_identity_executes_its_log_at_the_level_of_the_group, tear_down),
         cmocka_unit_test_teardown(who_has_lost_its_disk_supposes_no_level, tear_down),
         cmocka_unit_test_setup_teardown(what_would_weaken_the_group_is_refused, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_number_that_is_taken_or_a_list_too_long_is_refused, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_gateway_keeps_its_number_and_the_answers_that_it_compares, set_up, tear_down),
+        cmocka_unit_test_teardown(no_member_changes_below_the_level, tear_down),
         cmocka_unit_test_setup_teardown(a_learner_beyond_the_last_seat_is_refused, set_up, tear_down),
         cmocka_unit_test_setup_teardown(one_member_makes_a_plan_only_where_none_lies, set_up, tear_down),
     };

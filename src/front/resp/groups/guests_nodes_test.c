@@ -228,6 +228,19 @@ static void a_followers_scripted_flush_is_not_logged_as_a_gateways(void **state)
     assert_non_null(strstr(logged, "heard"));
 }
 
+/* Such keys are in no shard, so there is nothing to keep together. */
+static void a_guests_script_in_a_group_with_a_prefix_is_not_counted(void **state)
+{
+    (void)state;
+    make_group_of_two();
+    struct connection *guest = connect_to(3);
+    ask(guest, "EVAL \"return redis.call('MSET', KEYS[1], 1, KEYS[2], 2)\" 2 a:cart:x a:cart:y", "+OK");
+    send_to(writer, "LOCKSTEP STATUS");
+    pass(100);
+    assert_false(front_glob(span_string("*a:cart*"), connection_output(writer)));
+    hears(writer, "*\"shards\"*");
+}
+
 /* Once the balancer has a setting, even a pause, each node reports to the leader and so stays connected with it. */
 #define QUIET_TEST(name) cmocka_unit_test_setup_teardown(name, set_up_without_balancer, tear_down)
 
@@ -246,6 +259,7 @@ int main(void)
         QUIET_TEST(a_followers_open_transaction_ends_when_it_restarts_unconnected),
         TEST(a_reply_too_large_for_a_guest_names_its_limit),
         TEST(a_followers_scripted_flush_is_not_logged_as_a_gateways),
+        TEST(a_guests_script_in_a_group_with_a_prefix_is_not_counted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
