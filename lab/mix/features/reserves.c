@@ -4,7 +4,7 @@
  *
  * The checkers of the features `etcd` and `mqtt` know every write, so in their runs they alone use those services.
  *
- *     RESERVE  a service takes writes while another has filled the memory, and keeps what it has taken */
+ *     RESERVE  a service takes writes up to its reserve while another has filled the memory, and keeps what it has taken */
 #include "access/broker_link.h"
 #include "access/service_group.h"
 #include "base/panic.h"
@@ -16,7 +16,8 @@
 
 enum { FILLER_BYTES = 48 << 10, OTHER_BYTES = 12 << 10, ITEMS_EARLY = 2, ITEMS_IN_ALL = 8 };
 enum { THINK_MS = 60, THINK_WHEN_FULL_MS = 500, NAME_SIZE = 24, PENDING_MAX = 4 };
-enum { REPLICA_FACTOR = 4 }; /* a replica holds the shards of all nodes */
+enum { KEYS_RESERVE_PARTS = 16 }; /* of a node's memory */
+enum { REPLICA_FACTOR = 4 };      /* a replica holds the shards of all nodes */
 
 enum user { KEYS, NAMES, BROKER, USERS };
 static const char *const user_names[USERS] = {"Redis", "the name service", "the broker"};
@@ -32,6 +33,7 @@ static struct {
     struct line *line; /* that waits for a reply, or NULL */
     bool counts;       /* that reply is the number of the keys */
     bool keys_counted;
+    bool keys_have_reserve; /* the other clients' keys have left too little of it for all items */
     uint64_t ties;
 } run;
 
@@ -88,15 +90,23 @@ static void note_refusal(const struct world *world, enum user user)
 
 /* ---- Redis' keys ---- */
 
+static bool have_used_reserve(const struct process *process)
+{
+    uint64_t bytes = node_data_bytes(process->node) - node_maxmemory(process->node).uncounted;
+    return bytes + OTHER_BYTES > process->options.memory_bytes / KEYS_RESERVE_PARTS;
+}
+
 static void hear_keys(struct world *world, const char *reply)
 {
-    if (reply[0] != ':') {
-        if (says(span_string(reply), "-OOM command not allowed"))
-            note_refusal(world, KEYS);
+    if (says(span_string(reply), "-OOM command not allowed")) {
+        note_refusal(world, KEYS);
+        run.keys_have_reserve |= run.phase == IS_FULL && have_used_reserve(run.line->site->process);
+    } else if (reply[0] != ':') {
+        return;
     } else if (run.counts) {
         run.keys_counted = true;
-        if (number_in(span_string(reply)) != ITEMS_IN_ALL)
-            world_fail(world, "RESERVE", "Redis has lost some of its %d keys", ITEMS_IN_ALL);
+        if (number_in(span_string(reply)) < run.items[KEYS])
+            world_fail(world, "RESERVE", "Redis has lost some of its %u keys", run.items[KEYS]);
     } else if (is_to_delete(KEYS)) {
         run.phase = run.items[KEYS]-- == 0 ? IS_EMPTY : EMPTIES;
     } else {
@@ -205,7 +215,7 @@ static void use(struct world *world, enum user user)
 
 static enum user first_starved(void)
 {
-    enum user user = KEYS;
+    enum user user = run.keys_have_reserve ? NAMES : KEYS;
     while (user < USERS && (user == run.filler || !run.is_used[user] || run.items[user] >= ITEMS_IN_ALL))
         user++;
     return user;

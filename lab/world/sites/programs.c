@@ -383,6 +383,16 @@ static bool hear_error(const struct request *request, struct span error, int64_t
     return has_had_no_effect(error) || ((request->last || watches) && says(error, "-INDETERMINATE "));
 }
 
+/* A script's `pcall` has caught the refusal of its first write for lack of memory, so it has written nothing. */
+static bool hear_caught_refusal(const struct request *request, int64_t now_ns)
+{
+    for (uint32_t i = 0; i < request->count; i++)
+        request->deed->touches[request->first + i].undone = true;
+    if (request->last)
+        deed_end(request->deed, RECORD_FAIL, now_ns);
+    return strstr(request->text, "pcall") != NULL;
+}
+
 static void count_commit(const struct deed *deed, const struct line *line)
 {
     uint32_t groups = 0;
@@ -409,6 +419,8 @@ static bool request_hear(const struct request *request, struct span value, const
     bool has_raised = request->raises && says(value, "halfway");
     if (value.data[0] == '-' && !has_raised)
         return hear_error(request, value, now_ns);
+    if (clients.may_lack_memory && value.data[0] == '$' && says(value, "\r\nOOM "))
+        return hear_caught_refusal(request, now_ns);
     if (request->last && is_null(value) && (request->shape == SHAPE_EACH || deed->touches[0].appended != 0)) {
         sights[SIGHT_NULL]++;
         deed_end(deed, RECORD_FAIL, now_ns);
