@@ -16,6 +16,7 @@
 
 enum { FILLER_BYTES = 48 << 10, OTHER_BYTES = 12 << 10, ITEMS_EARLY = 2, ITEMS_IN_ALL = 8 };
 enum { THINK_MS = 60, THINK_WHEN_FULL_MS = 500, NAME_SIZE = 24, PENDING_MAX = 4 };
+enum { FILLER_TOPICS = 128 };     /* more than the memory holds */
 enum { KEYS_RESERVE_PARTS = 16 }; /* of a node's memory */
 enum { REPLICA_FACTOR = 4 };      /* a replica holds the shards of all nodes */
 
@@ -28,7 +29,7 @@ static struct {
     uint32_t items[USERS]; /* that it has taken; they are numbered from 0 */
     enum { FILLS, IS_FULL, EMPTIES, IS_EMPTY } phase;
     uint32_t filled; /* the filler's items at the last moment */
-    uint32_t puts;   /* each has a key of its own if the name service is the filler, since few may get through */
+    uint32_t puts;   /* of a service that is the filler; each has another key, since few may get through */
     bool was_full;
     struct line *line; /* that waits for a reply, or NULL */
     bool counts;       /* that reply is the number of the keys */
@@ -158,13 +159,15 @@ static void write_names(struct world *world, struct node *node, uint32_t group)
 static void write_broker(struct world *world, struct node *node, uint32_t group)
 {
     bool deletes = is_to_delete(BROKER);
-    if (deletes || is_to_write(world, BROKER))
-        mix_retain(node, group, world->heap,
-                   &(struct retaining){.tie = MIX_UNHEARD | ++run.ties,
-                                       .prefix = "kept/",
-                                       .first = deletes ? 0 : run.items[BROKER],
-                                       .last = run.items[BROKER],
-                                       .payload = span_of(zeros, deletes ? 0 : bytes_of(BROKER))});
+    if (!deletes && !is_to_write(world, BROKER))
+        return;
+    uint32_t topic = run.filler == BROKER ? run.puts++ % FILLER_TOPICS : run.items[BROKER];
+    mix_retain(node, group, world->heap,
+               &(struct retaining){.tie = MIX_UNHEARD | ++run.ties,
+                                   .prefix = "kept/",
+                                   .first = deletes ? 0 : topic,
+                                   .last = deletes ? FILLER_TOPICS - 1 : topic,
+                                   .payload = span_of(zeros, deletes ? 0 : bytes_of(BROKER))});
 }
 
 static uint32_t group_at(const struct process *process, enum user user)
