@@ -7,6 +7,7 @@ enum { DECIDES_MS = 2000, STEP_MS = 200 };
 static struct {
     struct process *leaver; /* NULL: the operator has not begun */
     bool drains, is_drained;
+    uint64_t learnt; /* the sum of the leaver's indices in the groups where it is behind */
 } run;
 
 static void configure(struct mix *mix)
@@ -65,6 +66,22 @@ static void take_step(struct world *world)
             world_do(world, &(struct plan_item){.kind = PLAN_LEAVE, .client = client->number});
 }
 
+/* A node leaves a group only when it has caught up. At a distance it gets one of the world's small batches in a round
+ * trip, so a backlog of large values can take more than a minute. */
+static void note_progress(struct mix *mix, const struct node *node)
+{
+    const struct directory *directory = node_directory(node);
+    struct node_group_status status;
+    uint64_t learnt = 0;
+    for (uint32_t i = 0; i < directory->count; i++)
+        if (node_group_status(node, directory->groups[i].number, &status) && !status.member.voter &&
+            status.member.orderer == 0)
+            learnt += status.state_index;
+    if (learnt > run.learnt)
+        mix->backlog_ns = mix->world->now_ns;
+    run.learnt = learnt;
+}
+
 static void act(struct mix *mix)
 {
     struct process *last = &mix->world->processes[MIX_FOUNDERS + mix->followers - 1];
@@ -74,6 +91,8 @@ static void act(struct mix *mix)
     }
     if (run.leaver != NULL && !run.leaver->removed && mix_is_due(STEP_MS))
         take_step(mix->world);
+    if (run.leaver != NULL && run.leaver->up && !run.leaver->removed)
+        note_progress(mix, run.leaver->node);
 }
 
 static bool has_occurred(const struct mix *mix)
