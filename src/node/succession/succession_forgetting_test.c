@@ -162,6 +162,17 @@ static void an_empty_learner_does_not_cost_its_node_the_vote_in_other_groups(voi
     assert_int_equal(node_at(3)->identity.since, life);
 }
 
+/* A shard may have learners of `default` as members, and a split gives the new shard the same ones. */
+static void learners_of_default_vote_in_a_new_shard(void **state)
+{
+    (void)state;
+    join(4);
+    join(5);
+    assert_false(node_follows(node_at(4), 4) || node_follows(node_at(5), 5));
+    transfer((struct transfer_request){.end_slot = SLOT_COUNT, .member_count = 3, .members = {1, 4, 5}});
+    assert_int_equal(node_member_of(node_at(4), 1)->start.kind, START_FIRST);
+}
+
 /* ---- the file groups is lost ---- */
 
 static bool loses_default(struct bench *unused, const struct header *header)
@@ -246,6 +257,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(nor_after_an_empty_disk, set_up_cluster, tear_down),
         cmocka_unit_test_setup_teardown(an_empty_learner_does_not_cost_its_node_the_vote_in_other_groups,
                                         set_up_cluster, tear_down),
+        cmocka_unit_test_setup_teardown(learners_of_default_vote_in_a_new_shard, set_up_cluster, tear_down),
         cmocka_unit_test_setup_teardown(a_lost_note_takes_nothing_from_a_member_that_cannot_be_refilled, set_up_cluster,
                                         tear_down),
         cmocka_unit_test_setup_teardown(nor_does_it_revive_one_that_forgot, set_up_cluster, tear_down),
