@@ -58,7 +58,5 @@ uint32_t node_asked_k(const struct node *node)
 
 uint64_t node_entered_index(const struct node *node)
 {
-    const struct roster *cluster = node_known_roster(node, node->members[0]->spec->group);
-    bool learns = cluster != NULL && !roster_has(cluster, node->options->id, SEAT_MEMBER);
-    return learns ? rosters_of(node)->entered_index : 0;
+    return rosters_of(node)->entered_index;
 }

@@ -86,8 +86,8 @@ void member_vote_or_learn(struct member *member);
 void member_learner_event(struct member *member, const struct event *event);
 /* Is this node a follower or a replica of the member's group, without a seat? */
 bool member_follows(const struct member *member);
-/* At a follower or learner of the first group: an index that is later than all that a former life of this node can have
- * seen, and not later than the moment at which it became `ready` (struct cluster_node). 0: it has none yet. */
+/* An index of the first group that is later than all that a former life of this node can have seen, and not later than
+ * the moment at which it became `ready` (struct cluster_node). A node finds it while it has no vote there. 0: none. */
 uint64_t node_entered_index(const struct node *node);
 /* Peers and keys become those of the first roster. */
 void node_seat_peers(struct node *node);
