@@ -15,7 +15,7 @@
 #include "service/names/names_request.h"
 
 enum { FILLER_BYTES = 48 << 10, OTHER_BYTES = 12 << 10, ITEMS_EARLY = 2, ITEMS_IN_ALL = 8 };
-enum { THINK_MS = 60, THINK_WHEN_FULL_MS = 500, NAME_SIZE = 24, PENDING_MAX = 4 };
+enum { THINK_MS = 60, THINK_WHEN_FULL_MS = 500, NAME_SIZE = 24 };
 enum { FILLER_TOPICS = 128 };     /* more than the memory holds */
 enum { KEYS_RESERVE_PARTS = 16 }; /* of a node's memory */
 enum { REPLICA_FACTOR = 4 };      /* a replica holds the shards of all nodes */
@@ -189,12 +189,12 @@ static struct process *draw_host(struct world *world, enum user user, uint32_t *
     return *group != 0 ? draw_member(world, *group) : NULL;
 }
 
-/* Distant nodes commit about one large item in a round trip. More would only wait, and keep all else waiting. */
-static bool is_swamped(const struct world *world, enum user user, const struct node *node, uint32_t group)
+/* Distant nodes commit about one large item in a round trip. More would only wait, and so would the commands with which
+ * the nodes grant the group more memory. */
+static bool is_swamped(const struct world *world, const struct node *node, uint32_t group)
 {
     struct node_group_status status;
-    uint32_t most = user == run.filler ? PENDING_MAX : 1; /* the others repeat one item until it is there */
-    return world->healed && node_group_status(node, group, &status) && status.pending_updates >= most;
+    return world->healed && node_group_status(node, group, &status) && status.pending_updates > 0;
 }
 
 static void use(struct world *world, enum user user)
@@ -210,7 +210,7 @@ static void use(struct world *world, enum user user)
     run.items[user] = items > run.items[user] ? items : run.items[user];
     if (shares.refuses)
         note_refusal(world, user);
-    if (!is_swamped(world, user, process->node, group))
+    if (!is_swamped(world, process->node, group))
         (user == NAMES ? write_names : write_broker)(world, process->node, group);
 }
 

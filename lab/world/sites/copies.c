@@ -1,6 +1,7 @@
 /* Comparing replicas with members (copies.h). */
 #include "lab/world/sites/copies.h"
 
+#include "node/node_arrival.h"
 #include "node/node_members.h"
 
 enum { TREE_LEVELS = 2 }; /* each of which may delay a command by a round trip */
@@ -28,6 +29,8 @@ static bool has_copy(struct world *world, const struct process *at, struct node 
 {
     struct node_group_status own = {0}, theirs = {0};
     struct node_copy copy;
+    if (node_arrival(at->node) == ARRIVAL_PENDING) /* it does not even know the level at which the state begins */
+        return UNSETTLED("COPY replica %u has not joined the cluster", at->id);
     if (!node_group_status(member, group, &theirs) || !node_group_status(at->node, group, &own) || own.adopting ||
         !node_copy(at->node, group, &copy) || !is_near(&own, &theirs, slack_ns))
         return UNSETTLED("COPY replica %u is at index %llu of group %u, and a member at %llu", at->id,
@@ -86,6 +89,8 @@ static bool group_is_copied(struct world *world, uint32_t group, const char *nam
 static bool all_groups_are_copied(struct world *world, uint32_t first_replica, int64_t slack_ns)
 {
     const struct directory *directory = newest_directory(world);
+    if (directory == NULL)
+        return UNSETTLED("PROGRESS all nodes are down");
     for (uint32_t i = 0; i < directory->count; i++)
         if (!group_is_copied(world, directory->groups[i].number, directory->groups[i].name, first_replica, slack_ns))
             return false;
