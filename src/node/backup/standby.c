@@ -197,13 +197,17 @@ bool node_point_is_in_file(const struct node *node)
     return backups_of(node)->standby.place == POINT_IN_FILE;
 }
 
+/* A point that could not be copied does not count again, or the checkpoints would wait for one attempt after another.
+ */
 static void drive_copy(struct node *node)
 {
     int result = point_copy_turn(node);
-    if (result < 0)
+    if (result < 0) {
         give_up(node, result);
-    else if (result > 0)
+        backups_of(node)->standby.filed_round = latest_round(node, false);
+    } else if (result > 0) {
         backups_of(node)->standby.place = POINT_IN_FILE;
+    }
 }
 
 /* Such a group has its old point until it asks again. Without the file it would then have to wait for another one. */
@@ -313,8 +317,8 @@ static bool must_wait(struct member *member, enum stream_loss loss)
     struct standby *standby = &backups_of(node)->standby;
     const struct whole_rounds *rounds = &marking_of(member)->rounds;
     find_place(node);
-    if (standby->place == POINT_NOWHERE && !adoption_is_due(node) && has_point_after(node, 0)) /* since the last look */
-        remove_file(node, POINT_IN_STREAMS);
+    if (standby->place == POINT_NOWHERE && !adoption_is_due(node) && has_point_after(node, standby->filed_round))
+        remove_file(node, POINT_IN_STREAMS); /* it has come since the last look */
     note_point(node);
     if (standby->place == POINT_IN_FILE && member->cutting.failures > 1) { /* the file takes the room that it needs */
         give_up(node, ERROR_NO_SPACE);

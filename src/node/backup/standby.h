@@ -64,10 +64,10 @@ enum point_place { POINT_UNKNOWN, POINT_IN_STREAMS, POINT_BEING_COPIED, POINT_IN
 struct standby {
     enum point_place place;
     int64_t look_ns, ask_ns; /* it looks for a point, and asks for a round, no earlier */
-    /* These four are for a node that shares the shards. */
+    uint64_t filed_round;    /* the newest that may be in the file and nowhere else, or that could not be copied */
+    /* These three are for a node that shares the shards. */
     struct standby_site site;
-    uint64_t filed_round; /* the newest that may be in the file and nowhere else */
-    int64_t promised_ns;  /* when it last promised without a point in its streams; 0: it is bound by no such promise */
+    int64_t promised_ns; /* when it last promised without a point in its streams; 0: it is bound by no such promise */
     int64_t silent_until_ns; /* it makes no such promise before then */
     struct point_copy {
         struct checkpoint_writer *writer;
