@@ -58,7 +58,6 @@ static void act(struct mix *mix)
     const struct directory *directory = node_directory(process->node);
     uint32_t setting = mix_setting(mix, FEATURE_shards, 16);
     const char *prefix = prefixes_of_tasks[setting / 4];
-    bool has_much_data = mix->options.greedy || mix_has(mix, FEATURE_large) || mix_has(mix, FEATURE_commands);
     bool is_beginning = directory_may_own_slots(directory, 0);
     if (!node_has_transfers(process->node) || (setting % 4 == 0 && directory->latest_transfer == 0))
         split(process->node);
@@ -66,7 +65,7 @@ static void act(struct mix *mix)
         reshape(process->node,
                 &(struct reshaping){.shards_max = MIX_SHARDS_MAX,
                                     .prefixes = {prefix, prefix},
-                                    .larger_slices = mix_has(mix, FEATURE_distance) && has_much_data,
+                                    .larger_slices = mix_has(mix, FEATURE_distance),
                                     .merges = is_beginning && draw(2) == 0}, /* so `default` is soon empty */
                 MIX_UNHEARD);
 }
