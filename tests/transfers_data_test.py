@@ -53,10 +53,11 @@ def write():
     count_once()
 
 
-def has_it_all():
-    for key, value in KEYS.items():
+def has_it_all(has_tokens=True):
+    for key, value in (KEYS | dict.fromkeys(COUNTERS, "1")).items():
         until(key, lambda key=key, value=value: ask(PORT, "GET", key) == value)
-    count_once()
+    if has_tokens:
+        count_once()
     assert ask(PORT, "DBSIZE") == len(KEYS) + len(COUNTERS)
 
 
@@ -89,7 +90,7 @@ def opens(root, nodes, shard_count):
     try:
         until("the shards have their slots", lambda: len(listed()) == shard_count, despite=AssertionError)
         assert listed()[-1]["prefix"] == "job:", listed()
-        has_it_all()
+        has_it_all(has_tokens=False)  # ONCE keeps a token for a day, and the archive is older
     finally:
         cluster.kill()
 
