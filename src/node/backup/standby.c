@@ -197,8 +197,7 @@ bool node_point_is_in_file(const struct node *node)
     return backups_of(node)->standby.place == POINT_IN_FILE;
 }
 
-/* A point that could not be copied does not count again, or the checkpoints would wait for one attempt after another.
- */
+/* A point that could not be copied no longer counts. Otherwise checkpoints would wait for one copy after another. */
 static void drive_copy(struct node *node)
 {
     int result = point_copy_turn(node);
