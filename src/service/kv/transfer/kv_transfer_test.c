@@ -385,6 +385,16 @@ static void test_a_prefix_takes_its_keys_without_a_tag(void **state)
     expect(at(GIVER), "MGET job:{x} other", "*2|$1|3|$1|4|");
 }
 
+static void test_pieces_of_one_byte_carry_a_key(void **state)
+{
+    (void)state;
+    run.piece_size = 1;
+    expect(at(GIVER), "SET key value", "+OK|");
+    begin(0, SLOT_COUNT, false, "");
+    move_all(4000);
+    expect(at(RECEIVER), "GET key", "$5|value|");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -395,6 +405,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_closed_slice_opens_by_itself_and_cannot_be_decided_then, start, stop),
         cmocka_unit_test_setup_teardown(test_locks_records_and_functions_go_along, start, stop),
         cmocka_unit_test_setup_teardown(test_a_prefix_takes_its_keys_without_a_tag, start, stop),
+        cmocka_unit_test_setup_teardown(test_pieces_of_one_byte_carry_a_key, start, stop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -409,7 +409,7 @@ enum outflow_result outflow_read(struct kv *kv, size_t size, bool first_pass, st
             buffer_free(&flow->records);
         buffer_clear(&flow->records);
         flow->sent = 0;
-        result = fill(kv, size / FILL_PARTS, first_pass);
+        result = fill(kv, size < FILL_PARTS ? 1 : size / FILL_PARTS, first_pass);
         kv->pool.usage = usage;
     }
     size_t left = flow->records.size - flow->sent;
