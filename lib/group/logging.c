@@ -43,12 +43,44 @@ static void handle(void *context, uint32_t from, struct span message)
     called_back(logging->station);
 }
 
+/* The data of the task that calls `save` or `restore`. */
+struct state_call {
+    const struct lockstep_logging_options *options;
+    struct lockstep_state *saved; /* NULL for `restore` */
+    struct span restored;
+};
+
+static void call_with_state(struct task *task)
+{
+    const struct state_call *call = task_data(task);
+    const struct lockstep_logging_options *options = call->options;
+    if (call->saved != NULL)
+        options->save(options->context, call->saved);
+    else
+        options->restore(options->context, call->restored.size > 0 ? (const void *)call->restored.data : "",
+                         call->restored.size);
+}
+
+/* Within a turn, the station goes on working during the call. False: it has failed for lack of memory. */
+static bool run_state_call(struct lockstep_logging *logging, struct lockstep_state *saved, struct span restored)
+{
+    static const struct task_kind kind = {.call = call_with_state};
+    struct task *task = task_make(logging->station, NULL, &kind, sizeof(struct state_call));
+    if (task == NULL)
+        return false;
+    *(struct state_call *)task_data(task) = (struct state_call){&logging->options, saved, restored};
+    task->slow = logging->in_turn ? SLOW_CHECKPOINT : SLOW_NONE;
+    backlog_run_now(task);
+    logging->due = true; /* a write may have ended meanwhile */
+    return true;
+}
+
 static bool save(void *context, struct buffer *out)
 {
     struct lockstep_logging *logging = context;
     struct lockstep_state state = {.station = logging->station};
-    logging->options.save(logging->options.context, &state);
-    uint8_t *room = state.lost ? NULL : buffer_grow(out, state.size);
+    bool is_whole = run_state_call(logging, &state, (struct span){0}) && !state.lost;
+    uint8_t *room = is_whole ? buffer_grow(out, state.size) : NULL;
     if (room != NULL)
         state_read(&state, room, state.size);
     state_free(&state);
@@ -58,7 +90,8 @@ static bool save(void *context, struct buffer *out)
 static void restore(void *context, struct span state)
 {
     struct lockstep_logging *logging = context;
-    logging->options.restore(logging->options.context, state.size > 0 ? (const void *)state.data : "", state.size);
+    if (!run_state_call(logging, NULL, state))
+        logging->logger.failure = LOGGER_NO_MEMORY; /* so nothing is replayed on the old state */
 }
 
 static bool emit(void *context, uint64_t number, struct span output)
@@ -147,8 +180,10 @@ static void turn(struct lockstep_logging *logging)
         logger_tick(logger);
     }
     logging->due = false;
+    logging->in_turn = true;
     if (logger_turn(logger))
         logging->due = true;
+    logging->in_turn = false;
     if (logger->failure != LOGGER_SOUND)
         station_fail(station, failures[logger->failure]);
     else

@@ -21,6 +21,7 @@ struct lockstep_logging {
     void *file;      /* NULL: it has no disk */
     int64_t tick_ns; /* of the next; INT64_MAX: none is wanted */
     bool due;        /* another turn */
+    bool in_turn;    /* of the logger */
     bool refused;    /* input, and the program has not been told of room since */
     bool was_idle;
 };

@@ -13,6 +13,7 @@
 #include "host/real/port_testing.h"
 #include "host/real/thread.h"
 #include "lockstep_group.h"
+#include "lockstep_logging.h"
 
 enum { COUNT = 2, PATIENCE_S = 60, THREADS = 4, EACH = 2000 };
 
@@ -350,7 +351,7 @@ enum { MEANWHILE = 50, STATE_WORDS = 1 << 20 };
 static struct {
     _Atomic int slow_side; /* that is in `save` or `restore`; -1: none */
     _Atomic bool restored, disturbed;
-    _Atomic uint32_t views;
+    _Atomic uint32_t views, checkpoints;
 } transfer;
 
 /* Returns when the other station has delivered safe messages, which this one must have acknowledged meanwhile. */
@@ -431,6 +432,52 @@ static void save_nothing(void *context, struct lockstep_state *state)
 static void restore_nothing(void *context, const void *data, size_t size)
 {
     (void)context, (void)data, (void)size;
+}
+
+/* It is slow once, at the first checkpoint after the one of lockstep_logging_open. */
+static void save_logged_slowly(void *context, struct lockstep_state *state)
+{
+    lockstep_state_write(state, "state", 5);
+    if (++transfer.checkpoints == 2)
+        outlast_messages(context);
+}
+
+static void handle_nothing(void *context, const struct lockstep_delivery *delivery)
+{
+    (void)context, (void)delivery;
+}
+
+static void the_others_go_on_while_message_logging_saves(void **state)
+{
+    (void)state;
+    char data[] = "station-test-XXXXXX", file[64], input[1000] = "";
+    struct lockstep_logging *logging;
+    choose_ports();
+    transfer.slow_side = -1;
+    for (int at = 0; at < COUNT; at++)
+        start(options_of(at, LOCKSTEP_TCP));
+    const struct lockstep_logging_options how = {sizeof how,      &sides[0],
+                                                 "pessimistic",   mkdtemp(data),
+                                                 handle_nothing,  save_logged_slowly,
+                                                 restore_nothing, .checkpoint_bytes = sizeof input};
+    assert_int_equal(lockstep_logging_open(sides[0].station, "log", &how, &logging, NULL, 0), LOCKSTEP_OK);
+    WORK_UNTIL(sides[0].members == COUNT && sides[1].members == COUNT);
+    for (int i = 0; i < 10; i++)
+        assert_int_equal(lockstep_logging_input(logging, input, sizeof input), LOCKSTEP_OK);
+    for (int at = 0; at < COUNT; at++)
+        assert_int_equal(lockstep_station_start(sides[at].station), LOCKSTEP_OK);
+    for (int64_t since_ns = clock_monotone_ns(); transfer.slow_side != 0; usleep(1000))
+        assert_true(clock_monotone_ns() - since_ns < PATIENCE_S * NS_PER_S);
+    for (uint32_t said[2] = {0, 0}; said[1] < MEANWHILE; said[1]++)
+        assert_int_equal(lockstep_group_multicast(sides[1].group, LOCKSTEP_AGREED, LOCKSTEP_SAFE, said, sizeof said),
+                         LOCKSTEP_OK);
+    for (int64_t since_ns = clock_monotone_ns(); sides[0].delivered < MEANWHILE; usleep(1000))
+        assert_true(clock_monotone_ns() - since_ns < 2 * PATIENCE_S * NS_PER_S);
+    stop(0);
+    stop(1);
+    snprintf(file, sizeof file, "%s/messages", data);
+    assert_true(unlink(file) == 0 && rmdir(data) == 0);
+    assert_false(transfer.disturbed || sides[0].disorder);
 }
 
 static void die(void *context, const struct lockstep_message *message)
@@ -691,6 +738,7 @@ int main(void)
         cmocka_unit_test(a_station_says_that_it_waits_or_was_silent),
         cmocka_unit_test(a_link_that_answers_is_preferred_to_one_that_leads_elsewhere),
         cmocka_unit_test(the_others_go_on_while_a_station_saves_or_restores),
+        cmocka_unit_test(the_others_go_on_while_message_logging_saves),
         cmocka_unit_test(a_group_does_not_wait_for_a_killed_member),
         cmocka_unit_test(a_station_of_another_cluster_is_not_taken_for_a_former_life),
         cmocka_unit_test(the_goodbye_of_another_cluster_does_not_end_the_wait_for_a_paused_member),
