@@ -17,6 +17,10 @@ else()
   set(skipping SKIP_RETURN_CODE 77)
 endif()
 
+file(GLOB_RECURSE unit_tests ${source}/src/*_test.c ${source}/lib/*_test.c ${source}/lessons/*_test.c
+  ${source}/lab/*_test.c)
+list(TRANSFORM unit_tests REPLACE "^.*/|\\.c$" "")
+
 # Adds the test that one "# test:" line of a script describes.
 function(script_test file line)
   cmake_path(GET file STEM name)
@@ -70,6 +74,10 @@ function(script_test file line)
   endif()
   list(PREPEND variant ${name})
   list(JOIN variant _ name)
+  # ctest would give both tests the properties of the script.
+  if(name IN_LIST unit_tests)
+    message(FATAL_ERROR "${file} has the name of the unit test ${name}.c. Rename one of them.")
+  endif()
   # Debian's own Python, for which python3-redis is packaged.
   set(interpreter sh)
   if(file MATCHES "\\.py$")

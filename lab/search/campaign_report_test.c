@@ -160,7 +160,7 @@ static void a_stop_ends_it_after_the_run_under_way(void **state)
 
 /* ---- journals ---- */
 
-static char path[] = "campaign_test.journal";
+static char path[] = "campaign_report_test.journal";
 
 static void stop_after(void *context, const struct campaign_result *result)
 {
