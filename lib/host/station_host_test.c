@@ -456,10 +456,9 @@ static void the_others_go_on_while_message_logging_saves(void **state)
     transfer.slow_side = -1;
     for (int at = 0; at < COUNT; at++)
         start(options_of(at, LOCKSTEP_TCP));
-    const struct lockstep_logging_options how = {sizeof how,      &sides[0],
-                                                 "pessimistic",   mkdtemp(data),
-                                                 handle_nothing,  save_logged_slowly,
-                                                 restore_nothing, .checkpoint_bytes = sizeof input};
+    const struct lockstep_logging_options how = {
+        sizeof how,     &sides[0],          "pessimistic",   mkdtemp(data),
+        handle_nothing, save_logged_slowly, restore_nothing, .checkpoint_bytes = sizeof input};
     assert_int_equal(lockstep_logging_open(sides[0].station, "log", &how, &logging, NULL, 0), LOCKSTEP_OK);
     WORK_UNTIL(sides[0].members == COUNT && sides[1].members == COUNT);
     for (int i = 0; i < 10; i++)
