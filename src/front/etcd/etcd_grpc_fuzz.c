@@ -142,12 +142,33 @@ static bool take_place(void *context, struct outside_place *place, const char *a
     return true;
 }
 
+static void record_denial(void *context, const struct outside_denial *denial)
+{
+    (void)context, (void)denial;
+}
+
+static void record_change(void *context, struct span user, const char *address, struct span what, bool is_certain)
+{
+    (void)context, (void)user, (void)address, (void)what, (void)is_certain;
+}
+
+static void hear(void *context, struct span answer)
+{
+    (void)context, (void)answer;
+}
+
 static void start_front(struct heap *heap)
 {
     static const char *values[FRONT_OPTIONS_MAX];
     static struct known_user anybody;
     static struct known_user *known[] = {&anybody};
-    static const struct users users = {.keeper.take_place = take_place, .list = known, .count = 1, .confirmed = true};
+    static const struct users users = {.keeper = {.record_denial = record_denial,
+                                                  .take_place = take_place,
+                                                  .record_change = record_change,
+                                                  .hear = hear},
+                                       .list = known,
+                                       .count = 1,
+                                       .confirmed = true};
     static const char record[] = "\0\0\0\0\0\0\0\0" USER_DEFAULT_TEXT; /* with its birth */
     anybody = (struct known_user){.name = span_string(USER_DEFAULT), .text = span_string(record + USERS_VERSION_SIZE)};
     anybody.selectors = user_selectors(anybody.text);
