@@ -41,11 +41,25 @@ static uint64_t room_beside_default(const struct member *member)
     return beyond(node_budget_max(node), others);
 }
 
-/* Makes `bytes` what a service may have, if `kept_by` says how much the other service keeps. */
+/* What is left of the keys' reserve for this group, if the services have taken some of it. Otherwise 0. */
+static uint64_t displaced_reserve(const struct member *member, uint64_t (*kept_by)(const struct member *))
+{
+    const struct node *node = member->node;
+    uint64_t reserve = node_keys_reserve(node), services = 0, keys = 0;
+    FOR_SERVICES(node, service)
+    services += kept_by(service);
+    if (services == 0 || services <= beyond(node_data_share(node), reserve))
+        return 0;
+    for (uint32_t i = 0; i < node->member_count; i++)
+        keys += node->members[i] != member && !member_is_service(node->members[i]) ? kept_by(node->members[i]) : 0;
+    return smaller(beyond(reserve, keys), share_of(member));
+}
+
+/* Makes `bytes` what a group may have under the reserves, if `kept_by` says how much the other groups keep. */
 uint64_t member_within_reserves(const struct member *member, uint64_t bytes, uint64_t (*kept_by)(const struct member *))
 {
     if (!member_is_service(member))
-        return bytes;
+        return larger(bytes, displaced_reserve(member, kept_by));
     uint64_t most = node_services_bytes_max(member->node);
     FOR_SERVICES(member->node, other)
     most = other != member ? beyond(most, kept_by(other)) : most;

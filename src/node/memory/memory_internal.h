@@ -139,6 +139,7 @@ void member_service_init(struct member *member);
 void member_service_free(struct member *member);
 /* 0 unless it is a service. */
 uint64_t member_reserve(const struct member *member);
+uint64_t node_keys_reserve(const struct node *node);
 /* Of all services together. */
 uint64_t node_reserves(const struct node *node);
 /* The history that gives way to other groups. */

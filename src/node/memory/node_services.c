@@ -4,8 +4,9 @@
  * hosts has a *reserve* of a thirty-second of its memory, and the keys have twice that. A reserve counts as
  * used even while it is empty, so no other group is granted it. The rest goes to whoever needs it first.
  *
- * A service gets its reserve even if keys have filled the share before its group came to this node. The node is then
- * above its share until keys are deleted, by no more than the memory beside the data can take.
+ * A service gets its reserve even if others have filled the share before its group came to this node, and the keys
+ * keep theirs. The node is then above its share until data is deleted, by no more than the memory beside the data can
+ * take.
  *
  * The history of `names` only borrows memory. When another group would be refused, the node grants `names` less than
  * its data, and that compacts its history until it fits (service/names/names_memory.c). So the history counts neither
@@ -54,6 +55,11 @@ uint64_t member_reserve(const struct member *member)
     return member_is_service(member) ? one_reserve(member->node) : 0;
 }
 
+uint64_t node_keys_reserve(const struct node *node)
+{
+    return 2 * one_reserve(node);
+}
+
 uint64_t node_reserves(const struct node *node)
 {
     uint64_t bytes = 0;
@@ -88,7 +94,7 @@ uint64_t node_keys_bytes_max(const struct node *node)
     uint64_t taken = 0, step = larger(one_reserve(node) / 8, 1);
     FOR_SERVICES(node, service)
     taken += larger((data_of(service) - history_of(service)) / step * step, one_reserve(node));
-    return larger(beyond(node_data_share(node), taken), 2 * one_reserve(node));
+    return larger(beyond(node_data_share(node), taken), node_keys_reserve(node));
 }
 
 uint64_t node_services_bytes_max(const struct node *node)
@@ -100,5 +106,5 @@ uint64_t node_services_bytes_max(const struct node *node)
         return UINT64_MAX;
     const struct node_maxmemory limit = node_maxmemory(node);
     uint64_t keys = smaller(beyond(node_data_bytes(node), limit.uncounted), limit.held);
-    return beyond(node_data_share(node), larger(keys + keys / 7, 2 * one_reserve(node)));
+    return beyond(node_data_share(node), larger(keys + keys / 7, node_keys_reserve(node)));
 }

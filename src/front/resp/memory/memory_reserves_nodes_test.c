@@ -2,6 +2,7 @@
 #include "access/service_group.h"
 #include "front/resp/groups/groups_nodes_test.h"
 #include "node/node_maxmemory.h"
+#include "service/broker/broker.h"
 
 enum { MEMORY = 8 << 20, SHARE = MEMORY / 2, RESERVE = SHARE / 16, VALUE = 32 << 10 };
 
@@ -110,6 +111,17 @@ static void names_leave_the_reserve_of_the_keys(void **state)
     assert_true(answers("NAME.DEL /skydns/0", ":1") && answers("NAME.DEL /skydns/1", ":1") && !names().refuses);
 }
 
+static void a_broker_that_comes_later_leaves_the_reserve_of_the_keys(void **state)
+{
+    (void)state;
+    begin();
+    create_names();
+    assert_true(fill_names() > SHARE - 3 * RESERVE);
+    ask(client, "GROUP.CREATE mqtt PROTOCOL raft SERVICE " BROKER_SERVICE, "+OK");
+    pass(2000);
+    assert_in_range(fill_keys(VALUE), 2 * RESERVE - 3 * VALUE, 2 * RESERVE);
+}
+
 static void write_history(void)
 {
     for (uint32_t i = 0; i < SHARE / 2 / VALUE - 2; i++)
@@ -176,6 +188,7 @@ int main(void)
         cmocka_unit_test_teardown(keys_leave_the_reserve_of_the_names, tear_down),
         cmocka_unit_test_teardown(names_that_come_later_get_their_reserve_too, tear_down),
         cmocka_unit_test_teardown(names_leave_the_reserve_of_the_keys, tear_down),
+        cmocka_unit_test_teardown(a_broker_that_comes_later_leaves_the_reserve_of_the_keys, tear_down),
         cmocka_unit_test_teardown(history_gives_way_to_keys, tear_down),
         cmocka_unit_test_teardown(neither_history_nor_names_evict_keys, tear_down),
         cmocka_unit_test_teardown(a_refusal_of_large_writes_is_told_until_room_is_made, tear_down),
