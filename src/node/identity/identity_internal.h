@@ -45,6 +45,7 @@ struct own_identity {
     bool cluster_ports_due; /* only while ports_due is set too */
     bool ports_due;         /* to be told */
     int64_t lives_again_ns; /* to note a life */
+    int64_t greet_again_ns; /* the peers that are no members yet; 0: there are none */
     uint64_t lives_digest;  /* of the lives that this node knows */
 };
 
@@ -85,6 +86,7 @@ void node_recall_original_level(struct opening *opening);
 uint32_t node_witnesses(const struct node *node);
 /* A connection was greeted: judges what the other said of itself, and tells it what it needs to know. */
 void node_lives_greeted(struct node *node, struct peer *peer);
+void node_greet_arriving_peers(struct node *node);
 /* Does the sender of this message know the same lives? Else it is told, and the message must not be handed in. */
 bool member_lives_agree(struct member *member, struct peer *from, const struct header *header);
 uint64_t member_lives_digest(const struct member *member);

@@ -8,6 +8,18 @@ static void tell_ports_if_due(struct node *node)
         node_ports_tell(node);
 }
 
+static void record(struct node *node)
+{
+    node_greet_arriving_peers(node);
+    node_lives_turn(node);
+}
+
+static int64_t next_ns(const struct node *node)
+{
+    int64_t arrive_ns = node_arrive_next_ns(node), greet_ns = identity_of(node)->greet_again_ns;
+    return greet_ns != 0 && greet_ns < arrive_ns ? greet_ns : arrive_ns;
+}
+
 static int64_t idle_until_ns(const struct node *node)
 {
     return identity_of(node)->ports_due || !node_lives_are_recorded(node) ? PART_STEADY : PART_IDLE;
@@ -75,12 +87,11 @@ const struct node_part identity_part = {
     .check = check,
     .node_state_size = sizeof(struct own_identity),
     .peer_state_size = sizeof(struct peer_starts),
-    .on_node =
-        {[TURN_ARRIVING] = node_arrive_turn, [TURN_RECORDING] = node_lives_turn, [TURN_ENDS] = tell_ports_if_due},
+    .on_node = {[TURN_ARRIVING] = node_arrive_turn, [TURN_RECORDING] = record, [TURN_ENDS] = tell_ports_if_due},
     .on_member = {[MEMBER_OVERTAKEN] = overtaken},
     .on_peer =
         {[PEER_ON_CONNECTION] = connected, [PEER_ON_GREETING] = node_lives_greeted, [PEER_ON_SEAT] = node_lives_recall},
-    .next_ns = node_arrive_next_ns,
+    .next_ns = next_ns,
     .idle_until_ns = idle_until_ns,
     .messages = MESSAGE_BIT(NODE_CARD) | MESSAGE_BIT(NODE_LIFE) | MESSAGE_BIT(NODE_KNOWN) | MESSAGE_BIT(NODE_BIRTH) |
                 MESSAGE_BIT(NODE_PORTS) | MESSAGE_BIT(NODE_CLUSTER_PORTS) | MESSAGE_BIT(NODE_FRONT_PORTS),

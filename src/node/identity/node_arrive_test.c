@@ -191,6 +191,30 @@ static void a_new_life_is_later_than_the_old_ones(void **state)
     assert_true(node_peer_of(bench_machine(bench, 1)->node, 3)->since > former);
 }
 
+static bool is_members_card_for_1(struct bench *bench, const struct header *header)
+{
+    return header->kind == HEADER_NODE && header->type == NODE_CARD && header->sender == 3 && bench->receiver == 1 &&
+           !bench_machine(bench, 3)->node->arriving;
+}
+
+static void a_lost_card_of_a_new_life_is_asked_for(void **state)
+{
+    struct bench *bench = *state;
+    for (uint32_t id = 1; id <= 3; id++)
+        (void)start(bench, id, true);
+    struct machine *third = bench_machine(bench, 3);
+    lose_disk(third);
+    bench->now_ns = 1;
+    bench->lose = is_members_card_for_1;
+    (void)start(bench, 3, false);
+    const struct peer *peer = node_peer_of(bench_machine(bench, 1)->node, 3);
+    assert_true(kind_of(third) == START_AMNESIAC && peer->incarnation < node_incarnation(third->node));
+    bench->lose = NULL;
+    bench->now_ns += 10 * NS_PER_S;
+    bench_settle(bench);
+    assert_true(peer->incarnation == node_incarnation(third->node) && peer->card.standing == STANDING_MEMBER);
+}
+
 static bool is_from_member_2(struct bench *bench, const struct header *header)
 {
     return header->kind == HEADER_MESSAGE && header->sender == 2 && bench->receiver == 3;
@@ -428,6 +452,7 @@ int main(void)
         TEST(init_left_in_a_start_command_forgets_nothing),
         TEST(a_crash_while_the_cluster_begins),
         TEST(a_new_life_is_later_than_the_old_ones),
+        TEST(a_lost_card_of_a_new_life_is_asked_for),
         cmocka_unit_test_teardown(a_member_that_forgot_says_whose_answer_it_lacks, tear_down),
         TEST(an_empty_directory_takes_over_the_tag_of_its_cluster),
         TEST(the_data_of_another_cluster_does_not_take_over_the_tag),

@@ -431,13 +431,28 @@ void node_lives_greeted(struct node *node, struct peer *peer)
         starts_of(node, peer)->known = peer->incarnation;
     tell_lives(node, peer);
     /* It asks what it is. That this node has become a member may not have reached it. */
-    if (!node->arriving && !member)
+    if (!node->arriving && !member) {
         tell_card(node, peer);
+        if (identity_of(node)->greet_again_ns == 0)
+            identity_of(node)->greet_again_ns = node->now_ns + AGAIN_S * NS_PER_S;
+    }
     if (!node->arriving && (past.missed != 0 || !member))
         tell_known(node, peer, member ? past.missed : past.latest);
     learn_life(node, peer, peer->card.since);
     if (started && peer->since == since)
         note_lives(node); /* else that is done */
+}
+
+/* The card by which a peer has become a member may be lost, or be sent while the connection is still being made. It
+ * may also name a later start than the greeting did. So a peer is greeted again until its card is that of a member. */
+void node_greet_arriving_peers(struct node *node)
+{
+    if (identity_of(node)->greet_again_ns == 0 || identity_of(node)->greet_again_ns > node->now_ns)
+        return;
+    identity_of(node)->greet_again_ns = 0;
+    for (struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++)
+        if (peer->connected && peer_is_node(peer) && peer->card.standing != STANDING_MEMBER)
+            node_lives_greeted(node, peer);
 }
 
 /* ---- this node's own life ---- */
@@ -611,6 +626,9 @@ static void heard_known(struct node *node, struct peer *from, const struct talk_
 {
     starts_of(node, from)->told_known = true;
     starts_of(node, from)->known_of_self = known->start;
+    /* Only a node that takes this one for no member tells it of a start that it has not missed. */
+    if (!node->arriving && node_can(node)->join_cluster && !misses(node->identity.starts, known->start))
+        tell_card(node, from);
     judge_own_past(node);
 }
 
