@@ -172,7 +172,7 @@ struct world_options mix_largest(const struct protocol *protocol)
                                   .node_count = MIX_NODES_MAX,
                                   .groups_max = GROUPS_MAX,
                                   .heal_at_ns = PLAN_FOREVER,
-                                  .time_ns = 2 * PATIENCE_NS};
+                                  .time_ns = 3 * PATIENCE_NS};
 }
 
 static void configure(const struct world_options *base, uint64_t features, bool is_sequel, bool is_traced)
