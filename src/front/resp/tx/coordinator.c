@@ -43,7 +43,8 @@ struct coordinator *coordinator_create(struct connection *connection)
 
 static void destroy(struct coordinator *coordinator)
 {
-    for (struct party *party = coordinator->parties; party < coordinator->parties + coordinator->party_count; party++) {
+    for (uint32_t i = 0; i < coordinator->party_count; i++) {
+        struct party *party = &coordinator->parties[i];
         buffer_free(&party->commands);
         buffer_free(&party->watched);
         buffer_free(&party->parcel);

@@ -162,9 +162,11 @@ enum front_outcome front_tx_abort(struct front_call *call)
     if (coordinator == NULL)
         return front_group_error(call, "ERR TX.ABORT without TX.BEGIN");
     uint32_t from = coordinator->depth <= TX_DEPTH_MAX ? coordinator->began_in[coordinator->depth] : 0;
-    for (struct party *party = coordinator->parties; party < coordinator->parties + coordinator->party_count; party++)
+    for (uint32_t i = 0; i < coordinator->party_count; i++) {
+        struct party *party = &coordinator->parties[i];
         if (party->joined && (party->undo_from == 0 || from < party->undo_from))
             party->undo_from = from;
+    }
     if (--coordinator->depth == 0)
         tx_abandon(call->connection);
     return answer_ok(call);

@@ -68,6 +68,22 @@ static void a_member_drops_a_group_that_never_finds_a_leader(void **state)
     drop_under_outage_wait(follower);
 }
 
+static void a_transaction_goes_on_without_a_dropped_group_but_does_not_commit(void **state)
+{
+    (void)state;
+    create();
+    uint32_t follower = leader_at(1) % NODES + 1;
+    struct connection *holder = connect_to(follower);
+    ask(holder, "TX.BEGIN LEASE 600000;SET a:k v", "+OK +OK");
+    take_leader_from(follower);
+    drop_under_outage_wait(follower);
+    ask(holder, "SET k v", "+OK");
+    send_to(holder, "TX.COMMIT");
+    pass(2 * node_request_timeout_ns(node_at(follower)) / NS_PER_MS);
+    hears(holder, "-ABORTED*");
+    ask(holder, "GET k", "$-1");
+}
+
 static void a_guest_drops_a_group_that_never_answers(void **state)
 {
     (void)state;
@@ -389,6 +405,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(an_election_does_not_let_a_group_with_a_transaction_go, tear_down),
         cmocka_unit_test_teardown(a_member_drops_a_group_that_never_finds_a_leader, tear_down),
+        cmocka_unit_test_teardown(a_transaction_goes_on_without_a_dropped_group_but_does_not_commit, tear_down),
         cmocka_unit_test_teardown(a_guest_drops_a_group_that_never_answers, tear_down),
         cmocka_unit_test_teardown(a_transaction_is_found_behind_a_thousand_others, tear_down),
         cmocka_unit_test_teardown(no_group_is_dropped_without_the_memory_for_all_reports, tear_down),

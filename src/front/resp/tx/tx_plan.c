@@ -41,8 +41,12 @@ static const char *unfit(struct coordinator *coordinator, uint32_t group)
 {
     struct front *front = coordinator->front;
     const char *name = front_name_of_group(front, group), *why = node_calls_hindered(front->node, group, group);
-    for (uint32_t i = 0; i < coordinator->party_count && why == NULL; i++)
-        why = node_calls_hindered(front->node, group, coordinator->parties[i].group);
+    for (uint32_t i = 0; i < coordinator->party_count && why == NULL; i++) {
+        uint32_t other = coordinator->parties[i].group;
+        /* A party may have been dropped since. If the transaction still needs it, its next move there fails. */
+        if (other == 0 || directory_find_number(node_directory(front->node), other) != NULL)
+            why = node_calls_hindered(front->node, group, other);
+    }
     bool here = front_reach(coordinator->connection, group, (struct span){0}) == NULL;
     buffer_clear(&front->text);
     if (!here)
@@ -100,7 +104,8 @@ void plan_clear(struct coordinator *coordinator)
     coordinator->has_pieces = coordinator->checks_pieces = false;
     buffer_clear(&coordinator->kept);
     loans_destroy(coordinator);
-    for (struct party *party = coordinator->parties; party < coordinator->parties + coordinator->party_count; party++) {
+    for (uint32_t i = 0; i < coordinator->party_count; i++) {
+        struct party *party = &coordinator->parties[i];
         party->involved = false;
         party->count = 0;
         buffer_free(&party->commands);
