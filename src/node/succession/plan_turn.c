@@ -111,7 +111,11 @@ static struct word word_due(const struct member *member, uint8_t starts[UNTOLD_S
     const struct plan *plan = &succession_of(member)->plan;
     const struct roster *roster = &plan->roster;
     uint32_t self = member->spec->self;
-    if (roster_has(roster, self, SEAT_PLANNED) && !is_ready(member, self) && node_known_is_noted(member->node))
+    /* A split gives the new shard the members of the old one. A node that became a member before it had the bound of
+     * its promises (directory/groups_members.c) would start there as an amnesiac. */
+    bool lacks_bound = member->node->first_from == FIRST_FROM_UNKNOWN;
+    if (roster_has(roster, self, SEAT_PLANNED) && !is_ready(member, self) && node_known_is_noted(member->node) &&
+        !lacks_bound)
         return (struct word){.op = OP_READY, .number = plan->index};
     uint32_t first = !member_learns(member) && member_is_speaker(member) ? first_of_successor(member) : 0;
     if (first != 0)
@@ -121,7 +125,8 @@ static struct word word_due(const struct member *member, uint8_t starts[UNTOLD_S
             (seat_is_demoted(seat) && member_is_speaker(member)))
             return (struct word){.op = OP_LEAVE, .who = seat->node, .number = roster->instance};
     /* The next STOP is to name a start of its present life, even if it is away then. */
-    bool unheard = member == member->node->members[0] && member_follows(member) && !member_has_session(member, self);
+    bool unheard = member == member->node->members[0] && !member_has_session(member, self) &&
+                   (member_follows(member) || (lacks_bound && member_learns(member)));
     return (struct word){.op = member_life_is_untold(member) || unheard ? OP_READY : 0};
 }
 

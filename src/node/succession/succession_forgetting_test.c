@@ -173,6 +173,31 @@ static void learners_of_default_vote_in_a_new_shard(void **state)
     assert_int_equal(node_member_of(node_at(4), 1)->start.kind, START_FIRST);
 }
 
+static bool loses_commands_of_newcomers(struct bench *unused, const struct header *header)
+{
+    (void)unused;
+    return header->group == DEFAULT && header->kind == HEADER_CLIENT && header->sender > CLUSTER;
+}
+
+/* A node finds the bound of its promises by a command of its own in `default`. */
+static void a_shard_is_split_while_its_next_members_lack_the_bound(void **state)
+{
+    (void)state;
+    transfer((struct transfer_request){.end_slot = SLOT_COUNT});
+    group++;
+    bench->lose = loses_commands_of_newcomers;
+    join(4);
+    join(5);
+    plan(1, "145");
+    pass(3000);
+    assert_int_equal(node_at(4)->first_from, FIRST_FROM_UNKNOWN);
+    transfer((struct transfer_request){.giver = group, .first_slot = SLOT_COUNT / 2, .end_slot = SLOT_COUNT});
+
+    bench->lose = NULL;
+    pass(3000);
+    assert_true(roster_has(node_known_roster(node_at(1), group), 4, SEAT_MEMBER));
+}
+
 /* ---- the file groups is lost ---- */
 
 static bool loses_default(struct bench *unused, const struct header *header)
@@ -258,6 +283,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(an_empty_learner_does_not_cost_its_node_the_vote_in_other_groups,
                                         set_up_cluster, tear_down),
         cmocka_unit_test_setup_teardown(learners_of_default_vote_in_a_new_shard, set_up_cluster, tear_down),
+        cmocka_unit_test_setup_teardown(a_shard_is_split_while_its_next_members_lack_the_bound, set_up_cluster,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(a_lost_note_takes_nothing_from_a_member_that_cannot_be_refilled, set_up_cluster,
                                         tear_down),
         cmocka_unit_test_setup_teardown(nor_does_it_revive_one_that_forgot, set_up_cluster, tear_down),
