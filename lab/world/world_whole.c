@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lab/world/world_state.h"
+#include "node/node_suspended.h"
 
 void whole_lost(struct process *process)
 {
@@ -49,9 +50,11 @@ void whole_stepped(struct process *process, uint32_t group)
     if (process->whole && !status.voter)
         world_fail(world, "WHOLE", "node %u has forgotten nothing and does not count after its restart", process->id);
     uint64_t *since = &process->counts_since[group];
-    if (!status.voter || starts)
+    /* A loss concerns all members of the node, and one that is suspended has not recovered from it. */
+    bool counts = status.voter && node_suspended_at(process->node, 0) == NULL;
+    if (!counts || starts)
         *since = 0;
-    if (status.voter && *since == 0)
+    if (counts && *since == 0)
         *since = node_next_position(process->node, group);
     process->whole_in[group] |= *since > 0 && event->kind == EVENT_STORED && event->stored.position + 1 >= *since;
     process->whole = process->whole_in[0] && process->whole_in[process->options.group_count - 1];
