@@ -105,7 +105,7 @@ static inline bool row_store_has_reserves(const struct row_store *store)
 
 /* A *note* is a struct of up to BOUND_WORDS fields of 8 bytes. It is replicated state that the bound does not count,
  * and may be set from LEVEL_RESERVES on. */
-enum row_note { ROW_NOTE_ALARM, ROW_NOTE_OWN /* the service's */ };
+enum row_note { ROW_NOTE_ALARM, ROW_NOTE_OWN /* the service's own are this and the following ones */ };
 /* False: there is none, and `out` is all 0. */
 bool row_store_note_get(struct row_store *store, enum row_note note, void *out, size_t words);
 void row_store_note_set(struct row_store *store, enum row_note note, const void *in, size_t words);

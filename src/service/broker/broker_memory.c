@@ -20,6 +20,7 @@ enum {
     ENTRIES_A_PAUSE_MS = 20, /* and one more for so many entries */
     SAMPLES = 128,           /* of a row, for an estimate */
 };
+enum { EXTRA_SESSIONS = 4, EXTRA_SESSION_BYTES = 1024 };
 
 uint64_t broker_bytes(const void *self)
 {
@@ -151,6 +152,29 @@ enum row_room broker_room(struct broker *broker, uint64_t bytes)
     else if (room == ROOM_LACKING)
         row_store_refused(&broker->store, bytes, broker->numbers.now_ms);
     return room;
+}
+
+/* ---- sessions beyond the bound ---- */
+
+/* Only a client can delete a retained message, so a broker that such messages have filled still admits a few. They are
+ * the newest sessions, and this note has the number of the first of them. */
+static const enum row_note NOTE_EXTRA = ROW_NOTE_OWN + 1;
+
+enum row_room broker_room_for_session(struct broker *broker, uint64_t bytes, bool ends_with_connection)
+{
+    enum row_room room = broker_room(broker, bytes);
+    if (room == ROOM_THERE)
+        row_store_note_remove(&broker->store, NOTE_EXTRA);
+    if (room != ROOM_LACKING || !ends_with_connection || bytes > EXTRA_SESSION_BYTES ||
+        !row_store_has_reserves(&broker->store))
+        return room;
+    uint64_t first;
+    if (!row_store_note_get(&broker->store, NOTE_EXTRA, &first, 1)) {
+        first = (uint64_t)broker->numbers.last_session + 1;
+        row_store_note_set(&broker->store, NOTE_EXTRA, &first, 1);
+    }
+    uint64_t extra = items_count(&broker->rows[ROW_SESSIONS]) - broker_rank(broker, ROW_SESSIONS, key_of(first));
+    return extra < EXTRA_SESSIONS ? ROOM_THERE : ROOM_LACKING;
 }
 
 /* ---- large queues ---- */

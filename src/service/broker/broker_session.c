@@ -432,7 +432,9 @@ bool broker_connect(struct broker *broker, struct link link, const struct broker
     if (number != 0 && !clear_the_way(broker, number, !connect->clean_start && !is_foreign, is_foreign))
         return false;
     number = broker_get_number(broker, ROW_CLIENTS, key_of_text(connect->client));
-    enum row_room room = broker_room(broker, bytes_for(step, number == 0));
+    uint64_t bytes = bytes_for(step, number == 0);
+    enum row_room room = number == 0 ? broker_room_for_session(broker, bytes, connect->expiry_s == 0)
+                                     : broker_room(broker, bytes);
     if (room == ROOM_LACKING)
         refuse(broker, link, step, BROKER_QUOTA_EXCEEDED);
     if (room != ROOM_THERE)

@@ -312,11 +312,13 @@ void broker_deadline_move(struct broker *broker, enum deadline kind, uint64_t nu
 
 /* ---- broker_memory.c ---- */
 
-/* What the bound counts. It follows from the state alone, and rises only where broker_room has agreed. */
+/* What the bound counts. It follows from the state alone, and rises only where there was room. */
 uint64_t broker_bytes(const void *self);
 void broker_contents(void *self, struct row_contents *out);
 /* Where memory is lacking, it drops expired entries of any session. So the caller must load its session afterwards. */
 enum row_room broker_room(struct broker *broker, uint64_t bytes);
+/* The same for a new session. A few small ones that end with their connections may exceed the bound. */
+enum row_room broker_room_for_session(struct broker *broker, uint64_t bytes, bool ends_with_connection);
 /* Whether there is room now. It drops nothing. */
 bool broker_has_room(struct broker *broker, uint64_t bytes);
 /* Whether a queue with so many bytes may grow only while there is headroom, which is memory for other sessions. */

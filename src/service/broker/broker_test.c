@@ -420,6 +420,33 @@ static void full_memory_refuses_publishers_and_lets_subscribers_drain(void **sta
                  "4 subscribed 1 x97; 4 publish 2 t=more q1; ");
 }
 
+static void visit(struct rig *rig, uint64_t connection, const char *client)
+{
+    struct broker_step step = connecting(connection, client);
+    step.connect.expiry_s = 0;
+    rig_step(rig, 2, step);
+}
+
+static void a_full_broker_admits_a_few_clients_to_delete_retained_messages(void **state)
+{
+    struct rig *rig = *state;
+    struct broker_step kept = publishing(1, "t", filler(5000), 0), empty = publishing(6, "t", "", 0);
+    kept.message.retain = empty.message.retain = true;
+    rig_step(rig, 1, kept);
+    grant(rig, rig_status(rig).bytes - 100, rig_status(rig).bytes - 100);
+    for (uint64_t connection = 2; connection <= 5; connection++)
+        visit(rig, connection, (char[]){(char)('a' + connection), '\0'});
+    forget(rig);
+    visit(rig, 6, "cleaner");
+    assert_heard(rig, 2, "6 connected x97; ");
+    rig_check(rig);
+
+    rig_step(rig, 2, plain(BROKER_DISCONNECT, 2, 0));
+    visit(rig, 6, "cleaner");
+    rig_step(rig, 2, empty);
+    assert_int_equal(rig_status(rig).retained, 0);
+}
+
 static void one_absent_session_does_not_fill_the_memory(void **state)
 {
     enum { BYTES_MAX = 1 << 20, SIZE = 10000, COUNT = 200 };
@@ -965,6 +992,7 @@ int main(void)
         TEST(wrong_topics_and_filters_are_refused),
         TEST(a_step_waits_for_memory_and_none_overtakes_it),
         TEST(full_memory_refuses_publishers_and_lets_subscribers_drain),
+        TEST(a_full_broker_admits_a_few_clients_to_delete_retained_messages),
         TEST(one_absent_session_does_not_fill_the_memory),
         TEST(one_absent_session_does_not_fill_the_reserve),
         TEST(a_long_queue_has_publishers_refused_and_drops_nothing),
