@@ -103,7 +103,7 @@ static void follow_group(const struct process *process, uint32_t group)
         return;
     size_t known = followed->stream.size;
     int error = node_backup_deliveries(node, group, revival_status(followed->revival).index, offer.index,
-                                       BACKUP_PIECE_BYTES, &followed->stream);
+                                       known + BACKUP_PIECE_BYTES, &followed->stream);
     if (error != OK)
         followed->stream.size = known;
     for (struct span rest = span_from(buffer_span(&followed->stream), known); stream_next(&rest, &delivery);)

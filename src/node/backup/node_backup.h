@@ -113,8 +113,8 @@ enum { STATE_PIECE_HEAD_SIZE = 24, BACKUP_PIECE_BYTES = 256 << 10, BACKUP_PIECES
  */
 int node_backup_state(struct node *node, uint32_t group, uint64_t index, uint64_t offset, struct buffer *out);
 
-/* Appends about `bytes` of the deliveries behind `after`, up to `last`: the same ones at every member. Errors of
- * node_stream_read; ERROR_BUSY: this copy has not come so far. */
+/* Appends the deliveries behind `after`, up to `last`, until `out` has about `bytes`: the same ones at every member.
+ * Errors of node_stream_read; ERROR_BUSY: this copy has not come so far. */
 int node_backup_deliveries(struct node *node, uint32_t group, uint64_t after, uint64_t last, size_t bytes,
                            struct buffer *out);
 
