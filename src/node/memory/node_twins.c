@@ -13,11 +13,13 @@
  * room waits until both groups have dropped each other's keys, and then takes a checkpoint of the heir. A node that
  * does not host the parent cannot know what that has held. It goes by the bounds in the log and the size of a
  * checkpoint. */
+#include "base/time.h"
 #include "node/memory/memory_internal.h"
 #include "node/node_maxmemory.h"
 #include "node/node_shards.h"
 
 enum { SMALL_STEP_PARTS = 32 }; /* of the node's margin */
+enum { QUORUM_MS = 2000 };      /* within which an heir usually has a quorum */
 
 struct member *member_twin_parent(const struct member *member)
 {
@@ -63,9 +65,19 @@ static bool is_premature(const struct member *twin)
     return parent != NULL && parent->role->is_silent;
 }
 
-/* Each group counts with the most data that a restart would pass through. Twins that have begun do not wait for each
- * other, and one that keeps pace with its parent grows within the grants. A premature one follows its parent only
- * within the data's share, since it would keep an ancestor's data that the parent may yet skip by a checkpoint. */
+/* A parent writes no checkpoint and keeps the heir's keys until the heir has a quorum, which may need this twin. */
+static bool is_awaited_by(const struct member *twin, const struct member *other)
+{
+    const struct kv_shard *shard = other == member_twin_parent(twin) ? node_shard(twin->node, other->spec->group)
+                                                                     : NULL;
+    return shard != NULL && shard->split.phase == SPLIT_DIVIDED && shard->split.heir == twin->spec->group &&
+           twin->node->wall_ns / NS_PER_MS > shard->split.closed_until_ms + QUORUM_MS;
+}
+
+/* Each group counts with the most data that a restart would pass through, except a parent that waits for this twin.
+ * Twins that have begun do not wait for each other, and one that keeps pace with its parent grows within the grants. A
+ * premature one follows its parent only within the data's share, since it would keep an ancestor's data that the parent
+ * may yet skip by a checkpoint. */
 bool node_twin_has_room(const struct node *node, uint32_t heir)
 {
     const struct member *twin = node_member_of(node, heir);
@@ -77,7 +89,7 @@ bool node_twin_has_room(const struct node *node, uint32_t heir)
     for (uint32_t i = 0; i < node->member_count; i++) {
         const struct member *other = node->members[i];
         uint64_t after_restart = beyond(grant_of(other)->peak_bytes, data_of(other));
-        if (other != twin)
+        if (other != twin && !is_awaited_by(twin, other))
             bytes += larger(after_restart, has_begun(other) && !has_begun(twin) ? bytes_to_come(other) : 0);
     }
     return fits(node, bytes);
