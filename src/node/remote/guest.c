@@ -71,6 +71,8 @@ static struct guest *guest_of(struct member *member, uint32_t id, uint64_t incar
     guest->came_untied = session_find(&member->sessions, id, incarnation) == NULL;
     guests->journal.heap = node->heap;
     guests->list[guests->count++] = remotes->guests[remotes->guest_count++] = guest;
+    if (!member->guests.any)
+        node_wake_parts(node);
     member->guests.any = true;
     if (former != NULL) { /* its listeners may have been handed over */
         guest->wants = former->wants;
