@@ -28,7 +28,7 @@ static struct {
     bool is_used[USERS];
     uint32_t items[USERS]; /* that it has taken; they are numbered from 0 */
     enum { FILLS, IS_FULL, EMPTIES, IS_EMPTY } phase;
-    uint32_t filled; /* the filler's items at the last moment */
+    uint32_t filled; /* the items of all at the last moment */
     uint32_t puts;   /* of a service that is the filler; each has another key, since few may get through */
     bool was_full;
     struct line *line; /* that waits for a reply, or NULL */
@@ -233,10 +233,12 @@ static void act(struct mix *mix)
             use(mix->world, user);
     if (run.phase == IS_FULL && first_starved() == USERS && run.line == NULL)
         run.phase = EMPTIES;
-    /* Distant nodes can take a minute to fill up. While the data is deleted, the other features may wait for it. */
-    if (run.phase == EMPTIES || (run.phase == FILLS && run.items[run.filler] > run.filled))
+    /* Distant nodes can take a minute to fill up, and the other services write only then. While the data is deleted,
+     * the other features may wait for it. */
+    uint32_t items = run.items[KEYS] + run.items[NAMES] + run.items[BROKER];
+    if (run.phase == EMPTIES || items > run.filled)
         mix->backlog_ns = mix->world->now_ns;
-    run.filled = run.items[run.filler];
+    run.filled = items;
 }
 
 static bool has_occurred(const struct mix *mix)
