@@ -38,6 +38,20 @@ static void an_abort_outlasts_the_loss_of_the_quorum(void **state)
     ask(other, "SET k 1", "+OK");
 }
 
+static void a_script_that_lacks_memory_aborts_its_transaction(void **state)
+{
+    (void)state;
+    ask(holder, "SET k 1", "+OK");
+    ask(other, "SET full 1", "+OK");
+    struct connection *admin = connect_to(1);
+    send_to(admin, "CONFIG SET maxmemory 1");
+    pass(1000);
+    hears(admin, "+OK");
+    ask(holder, "EVAL \"return redis.call('SET','j','1')\" 1 j", "-OOM *");
+    ask(holder, "TX.COMMIT", "-ABORTED *");
+    ask(other, "GET k", "$-1");
+}
+
 /* At a node that does not lead, the decision is lost on its way. */
 static void a_commit_in_doubt_does_not_keep_its_keys(void **state)
 {
@@ -167,6 +181,7 @@ int main(void)
 #define TEST(function) cmocka_unit_test_setup_teardown(function, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(an_abort_outlasts_the_loss_of_the_quorum),
+        TEST(a_script_that_lacks_memory_aborts_its_transaction),
         TEST(a_commit_in_doubt_does_not_keep_its_keys),
         TEST(a_command_that_waits_gets_an_answer_without_a_quorum),
         TEST(a_shared_connection_does_not_come_to_block),

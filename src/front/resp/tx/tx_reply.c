@@ -71,6 +71,12 @@ void coordinator_succeed(struct coordinator *coordinator)
         outside_reply_id(coordinator->front, coordinator->enlisted, coordinator->parties[coordinator->home].group,
                          coordinator->id, &value);
     cut_join_all(coordinator, &value);
+    /* A full node refuses a plain write, which aborts the transaction. A script's write fails only when it is run. */
+    if (coordinator->job == JOB_COMMAND && tx_text_begins(buffer_span(&value), "-OOM ")) {
+        coordinator_abort(coordinator);
+        end_job(coordinator, &value);
+        return;
+    }
     struct command exec;
     if (coordinator_slot(coordinator)->meaning == MEANING_EXEC && command_open(buffer_span(&coordinator->whole), &exec))
         front_count_transaction(coordinator->front, exec, buffer_span(&value));
