@@ -111,11 +111,14 @@ static uint64_t index_furthest(const struct world *world)
 }
 
 /* Nodes order commands when no client asks too, as when a lease ends, and a follower hears of a commit with the next
- * heartbeat. So what is first executed in the last two of them, and a round trip, is not asked of all. */
+ * heartbeat. So what is first executed in the last two of them, and a round trip, is not asked of all. A learner
+ * may need another round trip, in which it asks a follower. */
 static void note_index_due(struct world *world)
 {
-    int64_t unheard_ns = 2 * world->tuning.heartbeat_ns + 2 * world->network.distance_ns;
-    if (world->healed && world->index_due == 0 && world->end_ns - world->now_ns < unheard_ns)
+    if (!world->healed || world->index_due != 0)
+        return;
+    int64_t round_trips = world->member_count > world_founders(&world->options) ? 2 : 1;
+    if (world->end_ns - world->now_ns < 2 * world->tuning.heartbeat_ns + 2 * round_trips * world->network.distance_ns)
         world->index_due = index_furthest(world);
 }
 
