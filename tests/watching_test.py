@@ -186,11 +186,16 @@ def a_directory_fills(folder):
         ballast = pathlib.Path(f"/proc/{node.process.pid}/root{node.data}/ballast")
         ballast.write_bytes(bytes(int(metric(node, "disk_free_bytes")) - (3 << 20)))
         named(node, "little-room", 1, "of 32 MiB left", "Make room")
-        with contextlib.suppress(redis.ResponseError):
-            for number in range(400):
-                node.client.set(number, os.urandom(100_000))
-        named(node, "full-directory", 1, node.data, "Make room")
-        assert "[-]log failed" in node.get("/readyz")[1]
+
+        def fill():
+            """A refused large value may leave room for small ones, and a checkpoint that fails gives room back."""
+            for size in (100_000, 10_000):
+                with contextlib.suppress(redis.ResponseError):
+                    for _ in range(400):
+                        node.client.set(os.urandom(8), os.urandom(size))
+            return "[-]log failed" in node.get("/readyz")[1] and node.finds("full-directory", 1, node.data)
+
+        assert "Make room" in until("the probe and doctor find the directory full", fill)[0]["advice"]
         ballast.unlink()
         node.wait_ready()
 
