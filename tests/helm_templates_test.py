@@ -75,6 +75,18 @@ def the_node_takes_its_configuration(folder):
     subprocess.run([PROGRAM, "server", "--data", f"{folder}/data", "--check-config", f"{folder}/conf"], check=True)
 
 
+def the_dashboard_has_the_charts_names(folder):
+    def names(**values):
+        node, = render(folder, **values)["StatefulSet", "db-lockstep"]["spec"]["template"]["spec"]["containers"]
+        return next(each["value"] for each in node["env"] if each["name"] == "LOCKSTEP_HTTP_NAMES")
+
+    own = names()
+    assert {"db-lockstep", "db-lockstep.shop.svc", "*.db-lockstep-nodes.shop.svc.cluster.local"} <= {*own.split(",")}
+    assert names(config={"http-names": "db.example.org"}) == f"db.example.org,{own}"
+    subprocess.run([PROGRAM, "server", "--data", f"{folder}/data", "--http-port", "8081", "--http-names", own,
+                    "--check-config", "/dev/null"], check=True)
+
+
 def alerts_are_the_shipped_ones(folder):
     """Also in an archive of the chart, where the link has become a file."""
     subprocess.run([HELM, "package", CHART, "-d", folder], env={"HOME": folder}, check=True, capture_output=True)
@@ -100,6 +112,7 @@ def main():
             assert done.returncode != 0 and hint in done.stderr.partition("Error")[2], (values, done.stderr)
         only_the_nodes_own_values_restart_them(folder)
         releases_share_nothing(folder)
+        the_dashboard_has_the_charts_names(folder)
         the_node_takes_its_configuration(folder)
         alerts_are_the_shipped_ones(folder)
 

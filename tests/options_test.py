@@ -70,6 +70,7 @@ VERDICTS = {
     "machine": Verdict("a", safe="b"),
     "http-port": Verdict(safe="{spare}"),
     "http-host": Verdict("127.0.0.1", safe="localhost"),
+    "http-names": Verdict("db.example.org", safe="*.example.org"),
     "peer-listen": Verdict("127.0.0.1:{peer_port}", safe="127.0.0.1:{spare}"),
     "peers": Verdict("{peers}", REFUSED, safe="{moved}", refused=["{itself}", "{shorter}", "{longer}", "{disjoint}"]),
     "join": Verdict(safe="127.0.0.1:{other_port}"),

@@ -266,6 +266,22 @@ def who_may_see_what(folder):
         assert second.returncode == 1 and "choose another --http-port" in second.stderr, second
 
 
+def only_its_own_names_show_data(folder):
+    """As in compose.yaml, the node has no password and is not in protected mode."""
+    node = Node(folder)
+    with node.running("--protected-mode", "no", "--advertise", f"node-1:{node.port}", "--http-names", "db.example"):
+        node.wait_ready()
+        for path in ("/", "/overview", "/diagram"):
+            status, text = node.get(path, Host="other.example")
+            assert status == 403 and "--http-names" in text, (path, status, text)
+        for name in ("localhost:8081", "node-1:8081", "db.example"):
+            assert node.get("/overview", Host=name)[0] == 200, name
+        node.client.config_set("requirepass", "word")
+        assert node.get("/overview", login=":word", Host="other.example")[0] == 403
+        assert [node.get(path, Host="other.example")[0] for path in ("/livez", "/readyz", "/metrics")] == [200] * 3
+        assert node.get("/can-stop", Host="other.example") == node.get("/can-stop")
+
+
 def the_http_port_has_limits(folder):
     def dial(source="127.0.0.1"):
         return socket.create_connection(("127.0.0.1", node.http), timeout=60, source_address=(source, 0))
@@ -353,6 +369,7 @@ def run(story):
 if __name__ == "__main__":
     stories = [a_cluster_falls_apart, the_network_goes_gray, a_directory_fills, the_loop_hangs, who_may_see_what,
                encrypted_and_taken_over, a_write_is_in_doubt, a_lone_node_is_superseded,
-               doctor_waits_for_the_first_node, the_probe_logs_in_with_a_changed_password, the_http_port_has_limits]
+               doctor_waits_for_the_first_node, the_probe_logs_in_with_a_changed_password, the_http_port_has_limits,
+               only_its_own_names_show_data]
     with concurrent.futures.ProcessPoolExecutor(3) as pool:  # they mostly wait
         list(pool.map(run, stories))

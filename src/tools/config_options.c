@@ -51,6 +51,9 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
      .help = "the port for the dashboard, /livez, /readyz and /metrics (default: none)"},
     {"http-host", 0, OPTION_TEXT, "HOST", AT(http_host), 1,
      .help = "the host of --http-port, if that is not the host of --listen"},
+    {"http-names", 0, OPTION_LIST, "NAME,...", AT(http_names),
+     .help = "further host names under which the dashboard is shown, such as db.example.org, *.example.org, or * for "
+             "all. Numeric addresses, localhost and the hosts of --listen, --advertise and --http-host always work"},
     {"peer-listen", 0, OPTION_TEXT, "HOST:PORT", AT(peer_listen), .only = "server",
      .help = "the address on which to listen for the other nodes (default: the host of --listen, with this node's port "
              "in --peers)"},

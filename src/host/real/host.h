@@ -122,6 +122,7 @@ struct host_options {
     uint32_t http_port;      /* for the program, which serves probes, metrics and the dashboard there; 0: nowhere */
     const char *http_host;   /* NULL: that of `listen`; borrowed */
     struct host_front_options fronts[FRONT_KINDS_MAX]; /* by their places in host/fronts/front_list.h */
+    const char *http_names;  /* further names of the dashboard, with commas between them; NULL: none; borrowed */
     const struct front_parameter *parameters; /* for CONFIG GET; borrowed */
     uint32_t parameter_count;
     const struct front_setting *settings; /* of the front, that stood in the configuration file */

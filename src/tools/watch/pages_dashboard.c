@@ -10,6 +10,7 @@
 #include "base/error.h"
 #include "tools/watch/dashboard_files.h"
 #include "tools/watch/overview.h"
+#include "tools/watch/own_names.h"
 #include "tools/watch/pages.h"
 #include "tools/watch/recent_diagram.h"
 #include "front/resp/core/front_text.h"
@@ -35,29 +36,22 @@ static bool comes_from_this_machine(const struct page *page)
     return socket_address_is_loopback(&from) || memcmp(&from.storage, &to.storage, from.size) == 0;
 }
 
-/* Any web site can let its own name stand for this machine, and read the answers through its visitor's browser. */
-static bool uses_foreign_name(const struct page *page)
-{
-    const char *host = page->call->host;
-    if (host == NULL || host[0] == '[')
-        return false;
-    size_t size = strcspn(host, ":");
-    return strspn(host, "0123456789.") != size && !front_same(span_of(host, size), "localhost");
-}
-
 /* The node sees this process as its client, so what it would hold against the browser is looked at here. */
 static const char *objection(const struct page *page)
 {
     const struct entrance *entrance = &page->look.entrance;
     bool near = comes_from_this_machine(page);
+    if (!own_names_include(page->watch->options, page->call->host))
+        return "this node does not know the host name in this address, which could be another site's: use its numeric "
+               "address, or start it with that name in --http-names";
     if (entrance->reach.tls && !near)
         return "this node takes clients by TLS only, and its dashboard is not encrypted: reach it from its own machine, through "
                "an SSH tunnel or a proxy that adds TLS, or use `lockstep top`";
     if (entrance->wants_password || entrance->wants_certificate)
         return NULL;
-    if (page->watch->options->protected_mode && (!near || uses_foreign_name(page)))
-        return "this node is in protected mode and has no password, so its dashboard is shown only on its own machine, "
-               "as localhost or 127.0.0.1: set a password, or start it with --protected-mode no";
+    if (page->watch->options->protected_mode && !near)
+        return "this node is in protected mode and has no password, so its dashboard is shown only on its own machine: "
+               "set a password, or start it with --protected-mode no";
     return NULL;
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "tools/watch/own_names.h"
 #include "tools/watch/pages.h"
 #include "host/real/process.h"
 
@@ -77,7 +78,10 @@ static int choose_address(struct watch *watch, char *why, size_t why_size)
 int watch_check(const struct host_options *options, char *why, size_t why_size)
 {
     struct watch watch = {.options = options};
-    return options->http_port != 0 && options->http_host != NULL ? choose_address(&watch, why, why_size) : OK;
+    if (options->http_port == 0)
+        return OK;
+    int status = own_names_check(options, why, why_size);
+    return status == OK && options->http_host != NULL ? choose_address(&watch, why, why_size) : status;
 }
 
 int watch_open(struct watch *watch, const struct host_options *options, bool at_once, char *why, size_t why_size)
@@ -85,7 +89,9 @@ int watch_open(struct watch *watch, const struct host_options *options, bool at_
     *watch = (struct watch){.options = options};
     if (options->http_port == 0)
         return OK;
-    int status = choose_address(watch, why, why_size);
+    int status = own_names_check(options, why, why_size);
+    if (status == OK)
+        status = choose_address(watch, why, why_size);
     if (status != OK)
         return status;
     watch->lookout = lookout_create(options->listen);

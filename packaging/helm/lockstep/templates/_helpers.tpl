@@ -127,7 +127,7 @@ tls-auth-clients {{ ternary "yes" "no" .Values.tls.clientCertificates }}
 {{- if eq .Values.tls.clients "required" }}
 port 0
 {{- end }}
-{{- range $name, $value := omit .Values.config "client-mode" }}
+{{- range $name, $value := omit .Values.config "client-mode" "http-names" }}
 {{- if kindIs "bool" $value }}
 {{ $name }} {{ ternary "yes" "no" $value }}
 {{- else }}

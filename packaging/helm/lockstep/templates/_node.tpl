@@ -45,6 +45,14 @@ containers:
       - {name: LOCKSTEP_DATA, value: /data}
       - {name: LOCKSTEP_LISTEN, value: "0.0.0.0:7001"}
       - {name: LOCKSTEP_HTTP_PORT, value: "8081"}
+      {{- $httpNames := list (get .Values.config "http-names" | toString) }}
+      {{- range $suffix := list "" ".%s" ".%s.svc" ".%s.svc.cluster.local" }}
+      {{- $domain := replace "%s" $.Release.Namespace $suffix }}
+      {{- range $host := list "%s" "%s-nodes" "*.%s-nodes" }}
+      {{- $httpNames = append $httpNames (print (printf $host (include "lockstep.name" $)) $domain) }}
+      {{- end }}
+      {{- end }}
+      - {name: LOCKSTEP_HTTP_NAMES, value: {{ compact $httpNames | join "," | quote }}}
       - {name: LOCKSTEP_CLIENT_MODE, value: {{ get .Values.config "client-mode" | default "standalone" | quote }}}
       - name: LOCKSTEP_REQUIREPASS
         valueFrom: {{- include "lockstep.password" . | nindent 10 }}
