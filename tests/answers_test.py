@@ -7,16 +7,14 @@ import argparse
 import concurrent.futures
 import contextlib
 import json
-import os
 import pathlib
 import signal
 import socket
-import subprocess
-import sys
 import tempfile
 import unittest.mock
 
 from members_cluster import OPTIONS, Cluster
+from support.container import pretend_container
 from support.resp import Client, Error
 from support.waiting import until
 
@@ -26,20 +24,6 @@ LIMIT_OF_SMALL = 256 * MIB
 SLACK = 24 * MIB  # the images of ordinary segments of the log, and buffers
 # On a busy machine a large value would cause elections, and each of them can add a copy of it to the log.
 OPTIONS += ["--election-timeout", "3s"]
-
-
-def pretend_container():
-    if "LOCKSTEP_PRETENDS" not in os.environ:
-        unshare = ["unshare", "--mount", *([] if os.geteuid() == 0 else ["--map-root-user"])]
-        if subprocess.run([*unshare, "true"], check=False).returncode != 0:
-            print("this needs a mount namespace")
-            sys.exit(77)
-        os.execvpe("unshare", [*unshare, sys.executable, *sys.argv], {**os.environ, "LOCKSTEP_PRETENDS": "1"})
-    for _, point, kind, *_ in map(str.split, pathlib.Path("/proc/self/mounts").read_text().splitlines()):
-        if kind in ("cgroup", "cgroup2"):
-            subprocess.run(["mount", "-t", "tmpfs", "pretended", point], check=True)
-            for name in "memory.max", "memory.limit_in_bytes":
-                pathlib.Path(point, name).write_text(f"{CONTAINER}\n")
 
 
 def words(*command):
@@ -236,7 +220,7 @@ def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--protocol", default="raft")
     protocol = parser.parse_args().protocol
-    pretend_container()
+    pretend_container(CONTAINER)
     # In 512 MiB such a value is refused, because every member could bring one at the same time.
     with running(protocol, "--memory-limit", "1gb") as (cluster, nodes):
         for port in nodes[0].port, cluster.gateway.port:

@@ -132,6 +132,7 @@ VERDICTS = {
     "scrub-rate": Verdict("1mb", safe="1gb"),
     "max-value-size": Verdict("1mb", safe=["1kb", "512mb"]),
     "maxmemory": Verdict("256mb", safe=["1gb", "128mb"]),
+    "memory-shared-by": Verdict("2", safe="3"),
     "memory-limit": Verdict("1gb", safe="256mb"),
     "maxmemory-policy": Verdict("noeviction", safe="volatile-lru"),
     "max-connections": Verdict("100", safe="10"),

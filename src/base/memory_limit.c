@@ -3,6 +3,7 @@
 
 #include "base/compare.h"
 
+#include <errno.h>
 #include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -13,6 +14,12 @@
 
 enum { LINE_SIZE = 4096 };
 
+/* After a file could not be opened. A process that is out of descriptors has not lost its limit. */
+static uint64_t limit_without_file(void)
+{
+    return errno == EMFILE || errno == ENFILE || errno == ENOMEM ? 0 : UINT64_MAX;
+}
+
 /* A file that is missing, or that says "max", sets no limit. */
 static uint64_t limit_in_file(const char *folder, const char *name)
 {
@@ -20,7 +27,7 @@ static uint64_t limit_in_file(const char *folder, const char *name)
     (void)snprintf(path, sizeof path, "%s/%s", folder, name);
     FILE *file = fopen(path, "re");
     if (file == NULL)
-        return UINT64_MAX;
+        return limit_without_file();
     bool read = fgets(text, sizeof text, file) != NULL;
     (void)fclose(file);
     uint64_t limit = read ? strtoull(text, &end, 10) : 0;
@@ -55,7 +62,7 @@ static uint64_t limit_of_group(const char *mounts, const char *group, bool unifi
 {
     FILE *file = fopen(mounts, "re");
     if (file == NULL)
-        return UINT64_MAX;
+        return limit_without_file();
     uint64_t limit = UINT64_MAX;
     char line[LINE_SIZE], root[LINE_SIZE], point[LINE_SIZE], type[LINE_SIZE], options[LINE_SIZE];
     while (fgets(line, sizeof line, file) != NULL) {
@@ -74,7 +81,7 @@ uint64_t memory_limit_of_cgroups(const char *groups, const char *mounts)
 {
     FILE *file = fopen(groups, "re");
     if (file == NULL)
-        return UINT64_MAX;
+        return limit_without_file();
     uint64_t limit = UINT64_MAX;
     char line[LINE_SIZE];
     while (fgets(line, sizeof line, file) != NULL) { /* number:controllers:path */
@@ -90,9 +97,14 @@ uint64_t memory_limit_of_cgroups(const char *groups, const char *mounts)
     return limit;
 }
 
+uint64_t memory_limit_of_own_cgroups(void)
+{
+    return memory_limit_of_cgroups("/proc/self/cgroup", "/proc/self/mountinfo");
+}
+
 uint64_t memory_limit(void)
 {
-    uint64_t limit = memory_limit_of_cgroups("/proc/self/cgroup", "/proc/self/mountinfo");
+    uint64_t limit = memory_limit_of_own_cgroups();
     long pages = sysconf(_SC_PHYS_PAGES);
     if (pages > 0)
         limit = smaller(limit, (uint64_t)pages * (uint64_t)sysconf(_SC_PAGESIZE));

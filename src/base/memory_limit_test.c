@@ -6,6 +6,7 @@
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -51,6 +52,17 @@ static void a_container_of_version_1_has_its_own_group_mounted(void **state)
     assert_int_equal(limit_with(groups, "/docker/ab", "cgroup cgroup rw,cpu"), UINT64_MAX);
 }
 
+static void a_lack_of_descriptors_does_not_lift_the_limit(void **state)
+{
+    (void)state;
+    struct rlimit usual;
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &usual), 0);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){0, usual.rlim_max}), 0);
+    uint64_t limit = memory_limit();
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &usual), 0);
+    assert_int_equal(limit, 0);
+}
+
 static int enter(void **state)
 {
     (void)state;
@@ -73,6 +85,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_smallest_limit_of_all_ancestors_counts),
         cmocka_unit_test(a_container_of_version_1_has_its_own_group_mounted),
+        cmocka_unit_test(a_lack_of_descriptors_does_not_lift_the_limit),
     };
     return cmocka_run_group_tests(tests, enter, leave);
 }

@@ -41,7 +41,7 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
      .help = "the address at which clients on other machines reach this node, if that is not --listen"},
     {"client-mode", 0, OPTION_WORD, CLIENT_MODE_WORDS, AT(client_mode),
      .help = "how the node presents itself to clients: as a single Redis, as a Redis Cluster, or as either, depending "
-             "on what they ask. `standalone` suits most programs"},
+             "on what they ask"},
     {"cluster-client-port", 0, OPTION_NUMBER, "PORT", AT(cluster_port), 0, 65535,
      .help = "a second port for clients, in cluster mode, on the host of --listen; it takes TLS and plain connections "
              "as the other ports do (default: none)"},
@@ -225,7 +225,9 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
     {"memory-limit", 0, OPTION_BYTES, "SIZE", AT(memory_limit), 0, 65536 * GIB,
      .help = "the memory that the whole process may use, at least 64mb; half of it is for data, "
              "rising to three quarters from 4gb up. Below 256mb it may be exceeded under load. 0 means the limit of "
-             "its container, or else the machine's memory"},
+             "its container, or else the machine's memory. A lower limit of the container always counts"},
+    {"memory-shared-by", 0, OPTION_NUMBER, "N", AT(memory_sharers), 0, 1000,
+     .help = "without --memory-limit, the number of processes that share the container's or machine's memory equally"},
     {"maxmemory-policy", 0, OPTION_TEXT, "NAME", AT(memory_policy), .only = "server",
      .help = "which keys are evicted when memory is full, such as allkeys-lru; it changes the cluster's setting "
              "only if the node founds the cluster, or had another value at its previous start"},

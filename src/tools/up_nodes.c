@@ -15,7 +15,6 @@
 #include <unistd.h>
 
 #include "base/error.h"
-#include "base/memory_limit.h"
 #include "tools/up_tls.h"
 #include "host/real/clock.h"
 #include "host/real/host.h"
@@ -146,9 +145,8 @@ static void command_fill(const struct up_cluster *cluster, const struct up_node 
     if (cluster->client_mode != NULL)
         add(out, "--client-mode", cluster->client_mode);
     /* They share this machine, so each gets its part of the memory. */
-    unsigned long long memory = memory_limit() / (uint64_t)up_process_count(cluster);
-    snprintf(out->memory, sizeof out->memory, "%llu", memory > HOST_MEMORY_MIN ? memory : HOST_MEMORY_MIN);
-    add(out, "--memory-limit", out->memory);
+    snprintf(out->memory, sizeof out->memory, "%d", up_process_count(cluster));
+    add(out, "--memory-shared-by", out->memory);
     if (cluster->count > 1)
         add(out, follows ? "--join" : "--peers", out->peers);
     if (cluster->init && !gateway && !follows)

@@ -109,6 +109,7 @@ struct host_options {
     uint64_t value_bytes_max;
     uint64_t request_bytes_max; /* client-query-buffer-limit of the configuration; 0: there is none */
     uint64_t memory_limit;      /* of the whole process; 0: what the system allows it */
+    uint32_t memory_sharers;    /* without memory_limit, so many processes divide what the system allows; 0 as 1 */
     uint64_t memory_bytes_max; /* of data, by the service's own accounting; 0: no limit */
     const char *memory_policy; /* maxmemory-policy; NULL: as the cluster has it */
     uint64_t disk_inline_bytes_max;
@@ -121,8 +122,8 @@ struct host_options {
     uint32_t threads;        /* for clients' sockets, parsing and groups, the loop's among them */
     uint32_t http_port;      /* for the program, which serves probes, metrics and the dashboard there; 0: nowhere */
     const char *http_host;   /* NULL: that of `listen`; borrowed */
-    struct host_front_options fronts[FRONT_KINDS_MAX]; /* by their places in host/fronts/front_list.h */
     const char *http_names;  /* further names of the dashboard, with commas between them; NULL: none; borrowed */
+    struct host_front_options fronts[FRONT_KINDS_MAX]; /* by their places in host/fronts/front_list.h */
     const struct front_parameter *parameters; /* for CONFIG GET; borrowed */
     uint32_t parameter_count;
     const struct front_setting *settings; /* of the front, that stood in the configuration file */

@@ -49,7 +49,8 @@ static void print_service(const struct real_host *host, struct buffer *out)
 static void print_setup(const struct real_host *host, struct buffer *out)
 {
     uint64_t memory = memory_limit(), assumed = host->node_options.memory_bytes;
-    front_print(out, ",\"memory_limit_bytes\":%" PRIu64, assumed != 0 && assumed < memory ? assumed : memory);
+    front_print(out, ",\"memory_limit_bytes\":%" PRIu64,
+                assumed != 0 && (assumed < memory || memory == 0) ? assumed : memory);
     print_text(out, "zone", host->options.zone);
     print_text(out, "machine", host->options.machine);
     print_text(out, "tls_cluster",

@@ -8,7 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/resource.h>
 #include <sys/random.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -18,11 +17,11 @@
 #include "base/hash.h"
 #include "base/heap_system.h"
 #include "base/hash.h"
-#include "base/memory_limit.h"
 #include "base/panic.h"
 #include "contract/level.h"
 #include "host/real/clock.h"
 #include "host/real/host_internal.h"
+#include "host/real/host_memory.h"
 #include "host/real/thread.h"
 #include "host/real/process.h"
 #include "host/real/stored_protocol.h"
@@ -340,17 +339,10 @@ struct heap *host_make_heap(size_t size)
     return heap;
 }
 
-/* UINT64_MAX: there is no limit. */
-static uint64_t address_space_limit(void)
-{
-    struct rlimit space;
-    return getrlimit(RLIMIT_AS, &space) == 0 && space.rlim_cur != RLIM_INFINITY ? space.rlim_cur : UINT64_MAX;
-}
-
 /* The groups' data is mapped as it grows, so a quarter of a limited address space is left for that. */
 struct heap *host_make_sparse_heap(size_t size)
 {
-    uint64_t left = address_space_left(), quarter = address_space_limit() / 4, mapped = heap_all_annex_bytes();
+    uint64_t left = address_space_left(), quarter = host_address_space_limit() / 4, mapped = heap_all_annex_bytes();
     uint64_t for_data = quarter > mapped ? quarter - mapped : 0;
     return size < left / 2 && for_data < left - size ? heap_create_sparse(size) : NULL;
 }
@@ -370,27 +362,6 @@ static void free_heap(struct heap *heap)
         pthread_detach(thread);
     else
         heap_destroy_system(heap);
-}
-
-/* Of limited address space about half goes to regions that are reserved and never filled. */
-static uint64_t memory_for_node(const struct host_options *options)
-{
-    uint64_t bytes = options->memory_limit != 0 ? options->memory_limit : memory_limit();
-    uint64_t space = address_space_limit();
-    if (space != UINT64_MAX && space / 2 < bytes)
-        return space / 2;
-    return bytes == UINT64_MAX ? 0 : bytes;
-}
-
-/* The program, its buffers and the requests that other members pass on do not shrink in step with the limit. */
-static void warn_of_little_memory(struct real_host *host)
-{
-    uint64_t bytes = host->node_options.memory_bytes;
-    if (bytes != 0 && bytes < HOST_MEMORY_ENOUGH && !host->options.gateway)
-        report(&host->report, REPORT_WARNING,
-               "node %" PRIu32 " has a memory limit of only %" PRIu64 " MiB, which it may exceed under load, so that a "
-               "container would kill it. Give it at least %d MiB (--memory-limit, or the limit of its container)",
-               host->options.id, bytes >> 20, HOST_MEMORY_ENOUGH >> 20);
 }
 
 /* Where address space is limited the node's own heap takes a quarter of it, and leaves the rest to data and clients. */
@@ -491,7 +462,7 @@ static void fill_node_options(struct real_host *host, uint64_t identity)
     node->seed = host_draw_seed();
     node->disk = host->door;
     node->log_bytes = log_bytes(host);
-    node->memory_bytes = memory_for_node(options);
+    node->memory_bytes = host_memory_limit(options);
     node->wal_segment_bytes = segment_bytes(host, node->log_bytes, node->memory_bytes);
     host->spec.tuning.checkpoint_log_bytes = node->log_bytes / 4;
     node->increment_data_bytes_min = 4 << 20; /* a whole checkpoint of less takes some milliseconds */
@@ -674,7 +645,7 @@ int host_make_node(struct real_host *host, char *why, size_t why_size)
     host->spec.hash_key[0] = hash_mix(identity, 1);
     host->spec.hash_key[1] = hash_mix(identity, 2);
     fill_node_options(host, identity);
-    warn_of_little_memory(host);
+    host_warn_of_little_memory(host);
     const char *record = host->options.record, *build = host->options.build;
     if (record != NULL && record[0] != '\0')
         status = record_file_open(&host->record, record, &host->node_options, build != NULL ? build : "", why, why_size);

@@ -18,6 +18,7 @@
 #include "host/real/clock.h"
 #include "host/real/durable.h"
 #include "host/real/host_internal.h"
+#include "host/real/host_memory.h"
 #include "host/real/promotion/promotion.h"
 #include "host/real/pulse.h"
 #include "node/capabilities.h"
@@ -241,6 +242,7 @@ static void on_second(uv_timer_t *timer)
         return;
     if (!host_has_mirror(&host->options)) /* a mirror watches its sides itself */
         node_scrub_find_missing(host->node);
+    host_follow_memory_limit(host);
     node_trim(host->node);
     heap_trim_unused(host->node_heap, KEPT_BYTES);
     heap_trim_unused(host->front_heap, KEPT_BYTES);

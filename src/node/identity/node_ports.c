@@ -3,6 +3,7 @@
 
 #include "base/crc32c.h"
 #include "node/identity/identity_internal.h"
+#include "node/node_memory_limit.h"
 
 void node_set_ports(struct node *node, struct node_ports ports)
 {
@@ -15,6 +16,11 @@ void node_set_ports(struct node *node, struct node_ports ports)
 void node_set_cluster_ports(struct node *node, struct node_cluster_ports ports)
 {
     identity_of(node)->cluster_ports = ports;
+}
+
+void node_announce_memory_limit(struct node *node)
+{
+    node_lives_announce(node);
 }
 
 /* ---- other fronts ---- */

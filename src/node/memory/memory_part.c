@@ -11,13 +11,28 @@
  *     node_twins.c    keeps that copy within the memory while it follows its parent
  *     node_memory.c   starts eviction above maxmemory
  *     node_reserve.c  keeps a share for clients' requests and answers */
+#include "base/panic.h"
 #include "node/kernel/node_parts.h"
 #include "node/memory/memory_internal.h"
 #include "node/memory/memory_rules.h"
+#include "node/node_memory_limit.h"
 
 static void made(struct node *node)
 {
     node->answer_bytes_max = (size_t)node_reserve_single_max(node_reserve_bytes(node));
+}
+
+void node_follow_memory_limit(struct node *node)
+{
+    invariant(node->options->memory_bytes != 0, "a node that runs does not lose its memory limit");
+    made(node);
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        struct member *member = node->members[i];
+        grant_of(member)->settled = false;
+        grant_of(member)->grows_at = 0;
+        member_wake(member);
+    }
+    node_wake_parts(node);
 }
 
 static void proposes(struct member *member)

@@ -5,6 +5,7 @@
 #include "base/time.h"
 #include "front/resp/core/front_check.h"
 #include "front/resp/core/front_errand.h"
+#include "front/resp/core/front_resize.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/tx/tx.h"
 #include "node/capabilities.h"
@@ -51,6 +52,14 @@ static void set_limits(struct front *front, uint64_t node_bytes)
         reserve->answer_max = smaller(reserve->answer_max, front->access.command_bytes_max);
         reserve->promised_max = GATEWAY_PROMISED_BYTES + reserve->answer_max;
     }
+}
+
+void front_follow_memory_limit(struct front *front)
+{
+    uint64_t bytes = node_reserve_bytes(front->node);
+    if (front->options.reserve_bytes != 0)
+        front->options.reserve_bytes = larger(front->options.reserve_bytes, bytes);
+    set_limits(front, bytes);
 }
 
 void reserve_init(struct front *front)
