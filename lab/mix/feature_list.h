@@ -40,7 +40,8 @@
     FEATURE(deletions) \
     FEATURE(reserves) \
     FEATURE(rivals) \
-    FEATURE(suspensions)
+    FEATURE(suspensions) \
+    FEATURE(limits)
 /* clang-format on */
 
 #endif

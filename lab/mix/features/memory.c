@@ -24,6 +24,7 @@ static void heard(struct world *world, struct client *client, const struct expec
 static const struct dialogue listener = {.heard = heard};
 
 static bool is_slow, spares_memory;
+static const bool *waits_for_fall;
 
 /* A backup gives scripts the budget of a real node, so where there is one the machines cannot be slow. A
  * broker whose memory is full refuses messages and drops wills, which its checker takes for a loss. */
@@ -31,6 +32,7 @@ static void start(struct mix *mix)
 {
     mix->workload.dialogue = &listener;
     clients.may_lack_memory = true;
+    waits_for_fall = &mix->memory_will_fall;
     spares_memory = mix_has(mix, FEATURE_mqtt);
     is_slow = !mix_has(mix, FEATURE_backups);
     for (uint32_t place = 0; place < mix->world->node_count && !is_slow; place++)
@@ -46,7 +48,9 @@ static bool holds_much(const struct process *process)
 
 static bool ask(struct world *world, struct client *client, uint32_t node)
 {
-    if (!world->healed && spares_memory)
+    if (!world->healed && *waits_for_fall)
+        workload_say(world, client, node, "SETRANGE greedy-b 1000 x");
+    else if (!world->healed && spares_memory)
         workload_say(world, client, node, draw(4) != 0 ? "SETRANGE greedy-b 1100000 x" : "DEL greedy-b");
     else if (!world->healed)
         (is_slow ? greed_ask : greed_ask_for_memory)(world, client, node);
