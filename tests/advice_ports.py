@@ -2,6 +2,7 @@
 import pathlib
 
 from advice_site import PATIENCE_S
+from support.mqtt import PUBACK, Bare, is_serving
 from support.program import PROGRAM
 from support.waiting import until
 from watching_cluster import lockstep
@@ -63,5 +64,22 @@ def other_ports_give_away_what_the_etcd_port_guards(site):
     assert refused.returncode != 0 and "NOPERM" in refused.stderr, refused
 
 
+def an_absent_session_collects_messages(site):
+    port = site[2].port
+    site.start(1, mqtt_port=port, maxmemory="8mb")
+    until("it serves MQTT", lambda: is_serving(port), PATIENCE_S)
+    archive, device = Bare(port), Bare(port)
+    archive.connect("archive", session_expiry=3600)
+    archive.subscribe("data")
+    archive.close()
+    device.connect()
+    for _ in range(50):
+        device.publish("data", b"x" * 60000, qos=1)
+        assert device.expect(PUBACK).reason == 0
+    site.follow("mqtt-backlog", "archive will not return", about="archive (away, 50 messages")
+    device.close()
+
+
 PORT_CASES = [a_gateway_is_older_than_shards, groups_have_the_names_of_services, a_dns_port_has_no_names,
+              an_absent_session_collects_messages,
               other_ports_give_away_what_the_etcd_port_guards]

@@ -92,8 +92,8 @@ static const char *check(const char *const *values)
 {
     if (values[OPTION_PROTOCOL] != NULL && !service_group_takes_protocol(values[OPTION_PROTOCOL]))
         return "--mqtt-protocol takes raft, paxos or pbft; leave it out for the protocol of the cluster";
-    if (option_number(values[OPTION_QUEUE], QUEUE_MAX_MAX) < 1)
-        return "--mqtt-queue-max takes a number of messages from 1 to 1000000000";
+    if (option_number(values[OPTION_QUEUE], QUEUE_MAX_MAX) < 0)
+        return "--mqtt-queue-max takes a number of messages up to 1000000000, or 0 to drop no message";
     if (option_number(values[OPTION_KEEP_ALIVE], UINT16_MAX) < 0)
         return "--mqtt-keep-alive-max takes a number of seconds up to 65535, or 0 to let clients choose";
     if (option_number(values[OPTION_EXPIRY], BROKER_NEVER - 1) < 0)
@@ -108,9 +108,10 @@ static void *create(const struct front_setup *setup)
     if (front == NULL)
         return NULL;
     int64_t expiry_s = option_number(setup->values[OPTION_EXPIRY], BROKER_NEVER - 1);
+    int64_t queue_max = option_number(setup->values[OPTION_QUEUE], QUEUE_MAX_MAX);
     *front =
         (struct mqtt_front){.secret = {setup->secret[0], setup->secret[1]},
-                            .queue_max = (uint32_t)option_number(setup->values[OPTION_QUEUE], QUEUE_MAX_MAX),
+                            .queue_max = queue_max > 0 ? (uint32_t)queue_max : BROKER_WHOLE_QUEUE,
                             .keep_alive_s_max = (uint16_t)option_number(setup->values[OPTION_KEEP_ALIVE], UINT16_MAX),
                             .expiry_s_max = expiry_s > 0 ? (uint32_t)expiry_s : BROKER_NEVER,
                             .origins = setup->values[OPTION_ORIGINS],
@@ -180,8 +181,9 @@ const struct front_kind mqtt_front_kind = {
         {[OPTION_PROTOCOL] = {"mqtt-protocol", "NAME", NULL,
                               "the protocol of the group `mqtt`, if this node creates it: raft, paxos or pbft "
                               "(default: that of the cluster)"},
-         [OPTION_QUEUE] = {"mqtt-queue-max", "N", "100000",
-                           "how many messages may wait for one session; newer ones are dropped and counted"},
+         [OPTION_QUEUE] = {"mqtt-queue-max", "N", "0",
+                           "drop the messages for a session that has this many waiting; with 0, none is dropped, "
+                           "and publishers are refused when the memory is full"},
          [OPTION_KEEP_ALIVE] = {"mqtt-keep-alive-max", "SECONDS", "0",
                                 "the keep-alive that MQTT 5 clients get if they ask for a longer one, or for "
                                 "none; with 0, they choose"},

@@ -165,6 +165,12 @@ static void pass_shares_on(struct broker *broker, uint64_t number)
     broker_shares_pass_on(broker, number);
 }
 
+static void clear_remains(struct broker *broker, uint64_t number)
+{
+    broker_deadline_move(broker, DEADLINE_REMAINS, number, first_deadline_ms(broker), NEVER_MS);
+    broker_queue_clear_remains(broker, number);
+}
+
 static enum broker_outcome tick(struct broker *broker)
 {
     broker_sweep(broker);
@@ -182,6 +188,8 @@ static enum broker_outcome tick(struct broker *broker)
             broker_ended_forget(broker, number);
         else if (item_key_number(key, 8, 8) == DEADLINE_SHARES)
             pass_shares_on(broker, number);
+        else if (item_key_number(key, 8, 8) == DEADLINE_REMAINS)
+            clear_remains(broker, number);
         else if (!broker_session_settle(broker, number))
             return BROKER_WAITS;
     }

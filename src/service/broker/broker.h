@@ -28,7 +28,7 @@ enum {
     BROKER_TEXT_BYTES_MAX = 65535,   /* of a topic, a filter, a client identifier or an owner */
     BROKER_LEVELS_MAX = 200,         /* of a filter */
     BROKER_LONG_QUEUE = 1000000,     /* a session with that queue_max drops nothing to leave room for others */
-    BROKER_QUEUE_PARTS = 4,          /* a queue is full once its messages have that part of the group's memory */
+    BROKER_QUEUE_PARTS = 4,          /* a queue with a queue_max is also full at that part of the group's memory */
     BROKER_WINDOW_BYTES = 1 << 20,   /* no further message is sent to a connection that has so much unacknowledged */
     /* Below LEVEL_STEPS, once a SUBSCRIBE has had so many looks at retained messages, its further filters are refused.
      * A message counts as one look, and as one more for each BROKER_LOOK_BYTES that it has. */
@@ -37,7 +37,8 @@ enum {
 };
 /* Only the identifiers of routes have this byte, which is no UTF-8. Operators cannot end their sessions. */
 enum { BROKER_OWN_CLIENT = 0xff };
-#define BROKER_NEVER UINT32_MAX /* as an expiry interval */
+#define BROKER_NEVER UINT32_MAX       /* as an expiry interval */
+#define BROKER_WHOLE_QUEUE UINT32_MAX /* as a queue_max */
 
 enum broker_reason {
     BROKER_SUCCESS = 0x00, /* for a filter, 0 to 2 are the granted quality of service */
@@ -94,7 +95,9 @@ struct broker_connect {
     uint16_t receive_max;   /* messages that may be unacknowledged at the client; not 0 */
     uint32_t expiry_s;      /* of the session, from the end of the connection; may be 0 or BROKER_NEVER */
     uint32_t will_delay_s;
-    uint32_t queue_max; /* messages that the session may hold; not 0. Newer ones are dropped */
+    /* Messages that the session may hold; not 0. Newer ones are dropped. With BROKER_WHOLE_QUEUE none is, from
+     * LEVEL_WHOLE_QUEUES on: when the group's memory is full, their publishers are refused. */
+    uint32_t queue_max;
     /* Unless it is 0: the step is refused as BROKER_OVERTAKEN if the session's last CONNECT has this number or a higher
      * one. A session that has ended counts for another minute. */
     uint64_t first_unknown;

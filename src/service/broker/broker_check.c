@@ -88,6 +88,17 @@ static const char *check_session(struct broker *broker, struct census *census, u
     return check_queue(broker, census, &session);
 }
 
+static const char *check_remains(struct broker *broker, struct census *census, uint64_t number)
+{
+    struct items_cursor cursor = items_from(&broker->rows[ROW_QUEUES], broker_rank(broker, ROW_QUEUES, key_of(number)));
+    bool is_sound = !broker_get(broker, ROW_SESSIONS, key_of(number), NULL);
+    for (struct item item; items_next(&cursor, &item) && item_key_number(item.key, 0, 8) == number;)
+        is_sound &= note_use(broker, census, broker_entry_read(item.value).message);
+    census->counts[ROW_DEADLINES]++;
+    census->counts[ROW_QUEUES] += count_of(broker, ROW_QUEUES, number);
+    return is_sound ? NULL : "BROKER-19 remains have their messages, and no session";
+}
+
 static const char *check_subscriptions(struct broker *broker)
 {
     struct items_cursor cursor = items_from(&broker->rows[ROW_SUBSCRIPTIONS], 0);
@@ -162,6 +173,10 @@ const char *broker_check(void *self)
     struct items_cursor deadlines = items_from(&broker->rows[ROW_DEADLINES], 0);
     for (struct item item; items_next(&deadlines, &item);) /* these may outlast their session by a second */
         census.counts[ROW_DEADLINES] += item_key_number(item.key, 8, 8) == DEADLINE_SHARES;
+    deadlines = items_from(&broker->rows[ROW_DEADLINES], 0);
+    for (struct item item; broken == NULL && items_next(&deadlines, &item);)
+        if (item_key_number(item.key, 8, 8) == DEADLINE_REMAINS)
+            broken = check_remains(broker, &census, item_key_number(item.key, 16, 8));
     for (struct item item; broken == NULL && items_next(&cursor, &item);)
         broken = check_session(broker, &census, item_key_number(item.key, 0, 8));
     if (broken == NULL)

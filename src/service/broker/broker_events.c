@@ -134,11 +134,10 @@ void broker_drop(struct broker *broker, struct session *session, enum broker_dro
     line_write(broker, room);
 }
 
-void broker_drop_remains(struct broker *broker, const struct session *session, uint64_t count)
+void broker_log_remains(struct broker *broker, const struct session *session, uint64_t count)
 {
     char room[LINE_SIZE];
-    broker->numbers.dropped[BROKER_DROP_SESSION_ENDED] += (int64_t)count;
-    if (count == 0 || session->expiry_s == 0) /* such a client has not asked that anything be kept */
+    if (session->expiry_s == 0) /* such a client has not asked that anything be kept */
         return;
     struct text line = line_begin(broker, session, room);
     text_add(&line, " loses what was left in its queue, because its session has expired or was begun anew; messages: ");

@@ -5,6 +5,7 @@
  * first of them has expired. While the broker has more than its reserve, which other groups could use, ticks drive the
  * sweep, with a pause after each round that grows with the queues. A step that would be refused does not wait for that,
  * and takes the sweep further itself. */
+#include "base/compare.h"
 #include "service/broker/broker_state.h"
 
 enum {
@@ -19,6 +20,7 @@ enum {
     PAUSE_MS = 10000,        /* between two rounds, */
     ENTRIES_A_PAUSE_MS = 20, /* and one more for so many entries */
     SAMPLES = 128,           /* of a row, for an estimate */
+    SESSION_LOOKS = 2048,    /* in search of the largest queues */
 };
 enum { EXTRA_SESSIONS = 4, EXTRA_SESSION_BYTES = 1024 };
 
@@ -154,7 +156,17 @@ enum row_room broker_room(struct broker *broker, uint64_t bytes)
     return room;
 }
 
-/* ---- sessions beyond the bound ---- */
+/* ---- wills and sessions beyond the bound ---- */
+
+enum row_room broker_room_for_will(struct broker *broker, uint64_t bytes)
+{
+    enum { PARTS = 8 };
+    enum row_room room = broker_room(broker, bytes);
+    if (room != ROOM_LACKING || !broker_speaks(broker, LEVEL_WHOLE_QUEUES))
+        return room;
+    uint64_t bound = smaller(broker->store.bound.bytes, row_store_bytes_max(&broker->store));
+    return broker_bytes(broker) + bytes <= bound + bound / PARTS ? ROOM_THERE : ROOM_LACKING;
+}
 
 /* Only a client can delete a retained message, so a broker that such messages have filled still admits a few. They are
  * the newest sessions, and this note has the number of the first of them. */
@@ -219,23 +231,55 @@ static uint64_t retained_bytes(struct broker *broker)
     return samples > 0 ? bytes / samples * count : 0;
 }
 
-static void find_largest_queue(struct broker *broker, struct row_contents *out)
+static uint64_t bytes_of_queue(const struct session *session)
+{
+    return session->queued_bytes + session->queued * ITEM_BYTES;
+}
+
+/* Keeps the list in descending order, with each session once. */
+static void rank_queue(struct broker *broker, uint64_t number, struct session largest[ROW_CONTENT_QUEUES])
+{
+    struct session session;
+    for (size_t i = 0; i < ROW_CONTENT_QUEUES; i++)
+        if (largest[i].number == number)
+            return;
+    if (!broker_get(broker, ROW_SESSIONS, key_of(number), NULL))
+        return;
+    broker_session_load(broker, number, &session);
+    size_t place = ROW_CONTENT_QUEUES;
+    while (place > 0 && bytes_of_queue(&largest[place - 1]) < bytes_of_queue(&session))
+        place--;
+    if (place == ROW_CONTENT_QUEUES)
+        return;
+    memmove(largest + place + 1, largest + place, (ROW_CONTENT_QUEUES - place - 1) * sizeof session);
+    largest[place] = session;
+}
+
+/* It looks at the first sessions that have entries, which finds a queue of a few large messages, and at a sample of all
+ * entries, which finds a long queue among any number of sessions. */
+static void find_largest_queues(struct broker *broker, struct row_contents *out)
 {
     const struct items *row = &broker->rows[ROW_QUEUES];
+    struct session largest[ROW_CONTENT_QUEUES] = {0};
     uint64_t count = items_count(row), samples = count < SAMPLES ? count : SAMPLES;
-    for (uint64_t i = 0; i < samples; i++) {
+    for (uint64_t rank = 0, looks = 0; rank < count && looks < SESSION_LOOKS; looks++) {
+        uint64_t number = item_key_number(items_at(row, rank).key, 0, 8);
+        rank_queue(broker, number, largest);
+        rank = broker_rank(broker, ROW_QUEUES, key_of(number + 1));
+    }
+    for (uint64_t i = 0; i < samples; i++)
+        rank_queue(broker, item_key_number(items_at(row, i * count / samples).key, 0, 8), largest);
+    for (size_t i = 0; i < ROW_CONTENT_QUEUES && largest[i].number != 0; i++) {
+        struct row_queue *queue = &out->queues[i];
         struct wire label = {.bad = false};
-        struct session session;
-        broker_session_load(broker, item_key_number(items_at(row, i * count / samples).key, 0, 8), &session);
-        if (session.queued_bytes <= out->largest_bytes ||
-            !broker_get(broker, ROW_LABELS, key_of(session.number), &label.rest))
-            continue;
+        (void)broker_get(broker, ROW_LABELS, key_of(largest[i].number), &label.rest);
         struct span client = wire_bytes(&label);
-        if (client.size == 0 || client.size >= sizeof out->largest)
-            continue;
-        memcpy(out->largest, client.data, client.size);
-        out->largest[client.size] = '\0';
-        out->largest_bytes = session.queued_bytes;
+        const uint8_t *own = memchr(client.data, BROKER_OWN_CLIENT, client.size);
+        size_t size = own != NULL ? (size_t)(own - client.data) : client.size;
+        *queue = (struct row_queue){.messages = largest[i].queued,
+                                    .bytes = largest[i].queued_bytes,
+                                    .is_away = !session_is_connected(&largest[i])};
+        memcpy(queue->client, client.data, smaller(size, sizeof queue->client - 1));
     }
 }
 
@@ -252,5 +296,5 @@ void broker_contents(void *self, struct row_contents *out)
                                          broker_bytes(broker) - queued - retained};
     out->kinds[1] = (struct row_content){"queued messages", items_count(&rows[ROW_QUEUES]), queued};
     out->kinds[2] = (struct row_content){"retained messages", items_count(&rows[ROW_RETAINED]), retained};
-    find_largest_queue(broker, out);
+    find_largest_queues(broker, out);
 }

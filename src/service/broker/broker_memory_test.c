@@ -173,6 +173,95 @@ static void one_absent_member_of_a_share_does_not_fill_the_reserve(void **state)
     fill_one_queue_beside_full_groups(*state, "$share/g/t");
 }
 
+static struct broker_step connecting_whole(uint64_t connection, const char *client)
+{
+    struct broker_step step = connecting(connection, client);
+    step.connect.queue_max = BROKER_WHOLE_QUEUE;
+    return step;
+}
+
+/* Returns how many of the messages are acknowledged before the first is refused. */
+static uint64_t publish_until_full(struct rig *rig, size_t size)
+{
+    for (uint64_t count = 0;; count++) {
+        rig_step(rig, 1, publishing(1, "t", filler(size), 1));
+        if (strcmp(text_take(&rig->links[1].heard), "1 puback 1; ") != 0)
+            return count;
+        assert_int_equal(rig_status(rig).queued, count + 1);
+    }
+}
+
+static void only_the_memory_bounds_a_queue(void **state)
+{
+    enum { BYTES_MAX = 1 << 20, SIZE = 10000 };
+    struct rig *rig = *state;
+    struct row_contents contents;
+    join(rig, 2, connecting_whole(2, "a"), "#", 1);
+    rig_end_link(rig, 2);
+    grant(rig, BYTES_MAX, BYTES_MAX);
+    uint64_t count = publish_until_full(rig, SIZE);
+    assert_in_range(count, BYTES_MAX / SIZE - 2, BYTES_MAX / SIZE);
+    row_store_contents(rig->self, &contents);
+    assert_true(contents.queues[0].is_away && contents.queues[0].messages == count);
+    assert_int_equal(contents.queues[1].messages, 0);
+}
+
+static void a_session_from_before_the_level_loses_the_former_default_limit(void **state)
+{
+    enum { BYTES_MAX = 1 << 20, SIZE = 10000 };
+    struct rig *rig = *state;
+    struct broker_step limited = connecting(3, "limited");
+    limited.connect.queue_max = 1;
+    rig->delivery.level = LEVEL_WHOLE_QUEUES - 1;
+    join(rig, 2, connecting(2, "a"), "t", 1);
+    join(rig, 2, limited, "u", 1);
+    rig_end_link(rig, 2);
+    rig->delivery.level = LEVEL_WHOLE_QUEUES;
+    grant(rig, BYTES_MAX, BYTES_MAX);
+    assert_in_range(publish_until_full(rig, SIZE), BYTES_MAX / SIZE - 2, BYTES_MAX / SIZE);
+    rig_step(rig, 1, publishing(1, "u", "kept", 1));
+    rig_step(rig, 1, publishing(1, "u", "dropped", 1));
+    assert_int_equal(rig_status(rig).dropped[BROKER_DROP_QUEUE_FULL], 1);
+}
+
+static void a_full_broker_still_publishes_a_will(void **state)
+{
+    struct rig *rig = *state;
+    struct broker_step dying = connecting(3, "b");
+    dying.connect.has_will = true;
+    dying.message = publishing(0, "t", filler(1000), 1).message;
+    join(rig, 3, dying, NULL, 0);
+    join(rig, 2, connecting_whole(2, "a"), "t", 1);
+    rig_end_link(rig, 2);
+    grant(rig, 1 << 16, 1 << 16);
+    uint64_t count = publish_until_full(rig, 100);
+    rig_end_link(rig, 3);
+    rig_wait(rig, 100);
+    assert_int_equal(rig_status(rig).queued, count + 1);
+}
+
+static void a_long_queue_ends_in_steps_and_its_share_gets_it_all(void **state)
+{
+    enum { COUNT = 12000 };
+    struct rig *rig = *state;
+    struct broker_step anew = connecting_whole(4, "a");
+    anew.connect.clean_start = true;
+    join(rig, 2, connecting_whole(2, "a"), "t", 1);
+    add_subscribe(rig, 2, "$share/g/t", 1);
+    rig_step(rig, 2, plain(BROKER_DISCONNECT, 2, 0));
+    for (int i = 0; i < COUNT; i++)
+        rig_add(rig, publishing(1, "t", "", 1));
+    send_all(rig, 1);
+    join(rig, 3, connecting_whole(3, "heir"), "$share/g/t", 1);
+    rig_step(rig, 3, plain(BROKER_DISCONNECT, 3, 0));
+    rig_step(rig, 2, anew);
+    assert_in_range(rig_status(rig).dropped[BROKER_DROP_SESSION_ENDED], 1, COUNT / 2);
+    rig_check(rig);
+    rig_wait(rig, 100);
+    assert_int_equal(rig_status(rig).dropped[BROKER_DROP_SESSION_ENDED], COUNT);
+    assert_int_equal(rig_status(rig).queued, COUNT);
+}
+
 /* Absent sessions fill the memory with messages that expire after ten seconds. The first queue begins with one that has
  * been sent, and one that never expires. */
 static void fill_and_let_expire(struct rig *rig)
@@ -276,7 +365,7 @@ static void a_rare_expired_message_gives_way_too(void **state)
     rig_step(rig, 1, step);
     assert_heard(rig, 1, "1 puback 1 x97; ");
     row_store_contents(rig->self, &contents);
-    assert_true(contents.refuses && contents.kinds[1].count == 5000 && strcmp(contents.largest, "a") == 0);
+    assert_true(contents.refuses && contents.kinds[1].count == 5000 && strcmp(contents.queues[0].client, "a") == 0);
     rig_wait(rig, 1001);
     rig_step(rig, 1, step);
     assert_heard(rig, 1, "1 puback 1 x10; ");
@@ -326,6 +415,10 @@ int main(void)
         TEST(one_absent_session_does_not_fill_the_reserve),
         TEST(a_long_queue_has_publishers_refused_and_drops_nothing),
         TEST(one_absent_member_of_a_share_does_not_fill_the_reserve),
+        TEST(only_the_memory_bounds_a_queue),
+        TEST(a_session_from_before_the_level_loses_the_former_default_limit),
+        TEST(a_full_broker_still_publishes_a_will),
+        TEST(a_long_queue_ends_in_steps_and_its_share_gets_it_all),
         TEST(expired_messages_give_way_to_a_publisher),
         TEST(a_restored_member_drops_the_same_expired_messages),
         TEST(expired_messages_give_way_to_a_session_and_its_subscriptions),

@@ -320,7 +320,8 @@ static bool needs_headroom(struct broker *broker, struct matches matches, const 
         if (match.session == 0)
             match = member_at(broker, match.rank + 1 + choose(broker, match.rank, &letter, UINT64_MAX, 0).member);
         broker_session_load(broker, match.session, &session);
-        if (broker_is_large_queue(broker, session.queued_bytes) && !broker_queue_is_full(broker, &session))
+        if (!broker_queue_is_whole(broker, &session) && broker_is_large_queue(broker, session.queued_bytes) &&
+            !broker_queue_is_full(broker, &session))
             return true;
     }
     return false;
@@ -347,10 +348,12 @@ enum row_room broker_publish(struct broker *broker, uint64_t publisher, const st
         !broker_has_room(broker, bytes_for(broker, matches, message)))
         matches = broker_match(broker, message->topic, 0, UINT64_MAX);
     bool broadcasts = matches.until != 0;
-    enum row_room room = broker_room(broker, bytes_for(broker, matches, message));
+    uint64_t bytes = bytes_for(broker, matches, message);
+    enum row_room room = heard != NULL ? broker_room(broker, bytes) : broker_room_for_will(broker, bytes);
     if (room == ROOM_THERE && needs_headroom(broker, matches, message))
         room = broker_ask_for_headroom(broker);
-    *heard = matches.count > 0;
+    if (heard != NULL)
+        *heard = matches.count > 0;
     if (room != ROOM_THERE)
         return room;
     struct letter letter = broker_letter_of(broker, message);

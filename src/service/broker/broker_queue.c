@@ -10,6 +10,7 @@ enum {
     EXPIRED_AN_OFFER = 2, /* that an absent session loses, so that they go faster than new ones come */
     EXPIRED_LOOKS = 16,   /* at entries of any session, for one that has expired */
     WALK_EFFORT = 16384,  /* that the walks of a session may take in one step */
+    ENDED_AT_ONCE = 8192, /* unsent entries of a session that has ended, in one step */
 };
 
 /* ---- letters ---- */
@@ -164,9 +165,12 @@ bool broker_queue_is_open(const struct session *session)
 
 bool broker_queue_is_full(const struct broker *broker, const struct session *session)
 {
-    return session->queued - session->walks >= session->queue_max ||
+    if (broker_queue_is_whole(broker, session))
+        return false;
+    uint64_t queue_max = broker_queue_max(broker, session);
+    return session->queued - session->walks >= queue_max ||
            session->queued_bytes > row_store_bytes_max(&broker->store) / BROKER_QUEUE_PARTS ||
-           (session->queue_max < BROKER_LONG_QUEUE && broker_is_large_queue(broker, session->queued_bytes) &&
+           (queue_max < BROKER_LONG_QUEUE && broker_is_large_queue(broker, session->queued_bytes) &&
             broker_headroom(broker) == ROOM_LACKING);
 }
 
@@ -279,11 +283,13 @@ int64_t broker_queue_expire(struct broker *broker, uint64_t rank)
 {
     struct item item = items_at(&broker->rows[ROW_QUEUES], rank);
     const struct found found = {broker_entry_read(item.value), item_key_number(item.key, 8, 8), rank};
-    if (found.entry.message == 0 || entry_is_walk(&found.entry))
+    uint64_t number = item_key_number(item.key, 0, 8);
+    if (found.entry.message == 0 || entry_is_walk(&found.entry) ||
+        !broker_get(broker, ROW_SESSIONS, key_of(number), NULL))
         return NEVER_MS;
     struct letter letter = broker_letter_load(broker, found.entry.message);
     struct session session;
-    broker_session_load(broker, item_key_number(item.key, 0, 8), &session);
+    broker_session_load(broker, number, &session);
     if (!drop_if_expired(broker, &session, &found, &letter))
         return found.place < session.sent ? NEVER_MS : letter.expires_ms;
     broker_session_save(broker, &session);
@@ -429,11 +435,17 @@ void broker_queue_acknowledge(struct broker *broker, uint64_t number, const stru
 
 /* ---- the end of a session ---- */
 
-void broker_queue_end(struct broker *broker, const struct session *session)
+/* Returns how many messages are lost. Entries that were sent are never left, since only the session can tell them. */
+static uint64_t end_entries(struct broker *broker, const struct session *session)
 {
     struct found found;
-    uint64_t lost = 0;
-    for (uint64_t place = 0; broker_entry_from(broker, session, place, &found); place = found.place + 1) {
+    uint64_t lost = 0, ended = 0, unsent = 0;
+    uint64_t unsent_max = broker_speaks(broker, LEVEL_WHOLE_QUEUES) ? ENDED_AT_ONCE : UINT64_MAX;
+    for (uint64_t place = 0; broker_entry_from(broker, session, place, &found); place = found.place + 1, ended++) {
+        if (found.place >= session->sent && unsent++ == unsent_max) {
+            broker_deadline_move(broker, DEADLINE_REMAINS, session->number, NEVER_MS, broker->numbers.now_ms);
+            break;
+        }
         broker->effort++;
         if (found.entry.message == 0)
             continue;
@@ -443,6 +455,21 @@ void broker_queue_end(struct broker *broker, const struct session *session)
         broker_letter_release(broker, found.entry.message);
     }
     items_clear(&broker->searched);
-    broker_remove_all(broker, ROW_QUEUES, session->number);
-    broker_drop_remains(broker, session, lost);
+    items_erase(&broker->rows[ROW_QUEUES], broker_rank(broker, ROW_QUEUES, key_of(session->number)), ended);
+    broker->numbers.dropped[BROKER_DROP_SESSION_ENDED] += (int64_t)lost;
+    return lost;
+}
+
+void broker_queue_end(struct broker *broker, const struct session *session)
+{
+    uint64_t lost = end_entries(broker, session);
+    uint64_t remains = broker_rank(broker, ROW_QUEUES, key_of(session->number + 1)) -
+                       broker_rank(broker, ROW_QUEUES, key_of(session->number));
+    if (lost > 0)
+        broker_log_remains(broker, session, lost + remains);
+}
+
+void broker_queue_clear_remains(struct broker *broker, uint64_t number)
+{
+    (void)end_entries(broker, &(struct session){.number = number});
 }

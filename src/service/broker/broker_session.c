@@ -115,11 +115,10 @@ static bool publish_will(struct broker *broker, uint64_t number)
     struct broker_message will;
     struct session session;
     struct span value;
-    bool heard;
     invariant(broker_get(broker, ROW_WILLS, key_of(number), &value), "BROKER a will that has a time exists");
     scratch_add(copy, value);
     broker_message_read(&(struct wire){.rest = buffer_span(copy)}, &will);
-    enum row_room room = broker_publish(broker, number, &will, &heard);
+    enum row_room room = broker_publish(broker, number, &will, NULL);
     if (room == ROOM_COMING)
         return false;
     (void)broker_remove(broker, ROW_WILLS, key_of(number));
@@ -361,6 +360,8 @@ static void attach(struct broker *broker, struct session *session, struct link l
     session->will_delay_s = connect->will_delay_s;
     session->receive_max = connect->receive_max;
     session->queue_max = connect->queue_max;
+    if (connect->queue_max == FORMER_QUEUE_MAX && broker_speaks(broker, LEVEL_WHOLE_QUEUES))
+        session->queue_max |= SESSION_QUEUE_CHOSEN;
     session->closes_on_failure = connect->closes_on_failure;
 }
 

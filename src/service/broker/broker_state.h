@@ -51,7 +51,14 @@ enum broker_row {
     ROW_COUNT
 };
 
-enum deadline { DEADLINE_SESSION, DEADLINE_RETAINED, DEADLINE_ORPHANS, DEADLINE_ENDED, DEADLINE_SHARES };
+enum deadline {
+    DEADLINE_SESSION,
+    DEADLINE_RETAINED,
+    DEADLINE_ORPHANS,
+    DEADLINE_ENDED,
+    DEADLINE_SHARES,
+    DEADLINE_REMAINS, /* from LEVEL_WHOLE_QUEUES on: the session has ended, and some of its entries are still there */
+};
 enum { ORPHANS_DUE_MS = 1 }; /* the time of the one deadline of that kind, so it comes before all others */
 
 enum {
@@ -75,6 +82,11 @@ struct link {
 
 /* An older release has restored the session, and its client has not shown that it knows. */
 #define SESSION_REWOUND (UINT64_C(1) << 63)
+
+/* Below LEVEL_WHOLE_QUEUES, a front gave its sessions FORMER_QUEUE_MAX unless its operator had chosen a limit. So that
+ * number counts as a limit only with this bit, which a CONNECT sets from that level on. */
+#define SESSION_QUEUE_CHOSEN (UINT64_C(1) << 63)
+enum { FORMER_QUEUE_MAX = 100000 };
 
 /* What is kept for a while of a session that has ended, so that a delayed CONNECT is still recognised. There are few
  * places for these, and a later one takes the place of an earlier one. An item has the fields in this order. */
@@ -100,7 +112,7 @@ struct session {
         uint64_t receive_max;
         uint64_t shared_from; /* the place at which broker_shares_pass_on goes on */
     };
-    uint64_t queue_max;
+    uint64_t queue_max; /* with the bit SESSION_QUEUE_CHOSEN */
     union {
         uint64_t closes_on_failure;
         uint64_t absence; /* may be SESSION_EXCUSED */
@@ -212,6 +224,18 @@ static inline bool broker_speaks(const struct broker *broker, uint32_t level)
     return broker->store.level == 0 || broker->store.level >= level;
 }
 
+/* Is its queue never full, so that no message is dropped for it? */
+static inline bool broker_queue_is_whole(const struct broker *broker, const struct session *session)
+{
+    return (session->queue_max == BROKER_WHOLE_QUEUE || session->queue_max == FORMER_QUEUE_MAX) &&
+           broker_speaks(broker, LEVEL_WHOLE_QUEUES);
+}
+
+static inline uint64_t broker_queue_max(const struct broker *broker, const struct session *session)
+{
+    return broker_queue_is_whole(broker, session) ? UINT64_MAX : session->queue_max & ~SESSION_QUEUE_CHOSEN;
+}
+
 /* ---- rows ---- */
 
 #define broker_must(done) invariant(done, "BROKER the heap has room for the work of one command")
@@ -319,6 +343,8 @@ void broker_contents(void *self, struct row_contents *out);
 enum row_room broker_room(struct broker *broker, uint64_t bytes);
 /* The same for a new session. A few small ones that end with their connections may exceed the bound. */
 enum row_room broker_room_for_session(struct broker *broker, uint64_t bytes, bool ends_with_connection);
+/* The same for a will, which has nobody to be refused to. From LEVEL_WHOLE_QUEUES on it may pass the bound a little. */
+enum row_room broker_room_for_will(struct broker *broker, uint64_t bytes);
 /* Whether there is room now. It drops nothing. */
 bool broker_has_room(struct broker *broker, uint64_t bytes);
 /* Whether a queue with so many bytes may grow only while there is headroom, which is memory for other sessions. */
@@ -342,8 +368,8 @@ void broker_send(struct broker *broker, const struct session *session, const str
 void broker_push(struct broker *broker);
 /* Counts a message that the session has lost, and names its topic in the log if that tells something new. */
 void broker_drop(struct broker *broker, struct session *session, enum broker_drop cause, struct span topic);
-/* Counts and names the messages that were left in a session at its end. */
-void broker_drop_remains(struct broker *broker, const struct session *session, uint64_t count);
+/* Names the messages that were left in a session at its end. */
+void broker_log_remains(struct broker *broker, const struct session *session, uint64_t count);
 
 /* ---- broker_queue.c ---- */
 
@@ -384,8 +410,10 @@ int64_t broker_queue_expire(struct broker *broker, uint64_t rank);
 void broker_queue_resume(struct broker *broker, struct session *session);
 /* PUBACK, PUBREC and PUBCOMP. */
 void broker_queue_acknowledge(struct broker *broker, uint64_t number, const struct broker_step *step);
-/* Of a session that has no subscriptions any more: hands on what came through a share, and drops the rest. */
+/* Of a session that has no subscriptions any more: hands on what came through a share, and drops the rest. Of a long
+ * queue it leaves *remains*, which ticks treat alike through the second function. */
 void broker_queue_end(struct broker *broker, const struct session *session);
+void broker_queue_clear_remains(struct broker *broker, uint64_t number);
 
 /* ---- broker_match.c ---- */
 
@@ -446,7 +474,8 @@ struct broadcast {
 };
 
 bool broker_topic_is_valid(struct span topic);
-/* Does all or nothing. `publisher` is a session. `heard` tells whether any subscription has matched. */
+/* Does all or nothing. `publisher` is a session. `heard` tells whether any subscription has matched, and is NULL for a
+ * will. */
 enum row_room broker_publish(struct broker *broker, uint64_t publisher, const struct broker_message *message,
                              bool *heard);
 /* Looks into the state, at the beginning of a command. */

@@ -78,9 +78,9 @@ static struct allowance allowance_of(struct broker *broker, struct session sessi
     if (!broker_speaks(broker, LEVEL_STEPS))
         return (struct allowance){.effort_max = UINT64_MAX, .places = UINT64_MAX};
     session.queued_bytes += (uint64_t)AT_ONCE_EFFORT * BROKER_LOOK_BYTES;
-    return (struct allowance){.effort_max = broker->effort + AT_ONCE_EFFORT,
-                              .places = broker_queue_is_full(broker, &session) ? 0 : session.queue_max - session.queued,
-                              .is_spent = session.walks > 0};
+    uint64_t places = broker_queue_is_full(broker, &session) ? 0 : broker_queue_max(broker, &session) - session.queued;
+    return (struct allowance){
+        .effort_max = broker->effort + AT_ONCE_EFFORT, .places = places, .is_spent = session.walks > 0};
 }
 
 /* At least what the filter's retained messages add to broker_bytes. */
@@ -94,7 +94,7 @@ static uint64_t plan_retained(struct broker *broker, const struct session *sessi
     for (uint64_t number; (number = broker_retained_next(broker, &walk)) != 0; count++) {
         struct letter letter = broker_letter_load(broker, number);
         broker->effort += effort_of(&letter);
-        entries += (filter->options & BROKER_OPTION_QOS) > 0 && entries < session->queue_max;
+        entries += (filter->options & BROKER_OPTION_QOS) > 0 && entries < broker_queue_max(broker, session);
         queued += (filter->options & BROKER_OPTION_QOS) > 0 && letter.message.qos > 0;
     }
     bool is_much = allowance->is_spent || broker->effort > allowance->effort_max || queued > allowance->places;

@@ -58,7 +58,7 @@ uint64_t broker_walk_begin(struct broker *broker, struct session *session, const
 /* Half of the queue stays for what is published meanwhile. One message at a time goes even when memory is full. */
 static bool has_room(struct broker *broker, const struct session *session, const struct entry *entry)
 {
-    return session->in_flight == 0 || (session->in_flight < session->queue_max / 2 &&
+    return session->in_flight == 0 || (session->in_flight < broker_queue_max(broker, session) / 2 &&
                                        broker_has_room(broker, 2 * (uint64_t)ITEM_BYTES + entry->identifiers.size));
 }
 

@@ -54,6 +54,7 @@
     X(MAXMEMORY_DIFFERS, "maxmemory-differs", "setting", "warning")                                                    \
     X(OPTIONS_IGNORED, "options-ignored", "setting", "warning")                                                        \
     X(MEMORY_NEARLY_FULL, "memory-nearly-full", "setting", "warning")                                                  \
+    X(MQTT_BACKLOG, "mqtt-backlog", "setting", "warning")                                                              \
     X(LARGE_PREFIX, "large-prefix", "setting", "warning") \
     X(MAXCLIENTS, "maxclients-nearly-used", "setting", "warning")                                                      \
     X(NAME_TAKEN, "group-name-taken", "setting", "warning")                                                            \

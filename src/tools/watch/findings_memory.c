@@ -12,6 +12,7 @@
 #include "service/names/names.h"
 
 static const double FULL = 0.97;
+static const double BACKLOG = 0.1;        /* of the broker's room, in queues */
 static const double TINY_BYTES = 1 << 20; /* a lower limit leaves hardly any room even in an empty group */
 static const double ALIKE = 1 + 1.0 / 64; /* what nodes with the same memory allow a group can differ a little */
 /* Parts of a node's memory limit: what its data may take, and a maxmemory that lets eviction begin before that. */
@@ -409,20 +410,39 @@ static struct phrase contents_of(const json_t *group)
     return list;
 }
 
-static struct phrase how_to_free(const json_t *group)
+static double queued_bytes(const json_t *group)
 {
-    const char *kind = figure_text(largest_content(group), "name"), *client = figure_text(group, "large_queue.client");
+    FOR_EACH (kind, figure_at(group, "contents"))
+        if (strcmp(figure_text(kind, "name"), "queued messages") == 0)
+            return figure(kind, "bytes");
+    return 0;
+}
+
+/* Those with less than a sixteenth of the longest and of the largest queue are left out. */
+static struct phrase largest_queues(const json_t *group)
+{
+    const json_t *queues = figure_at(group, "large_queues"), *first = json_array_get(queues, 0);
+    struct phrase list = {""};
+    FOR_EACH (queue, queues)
+        if (16 * figure(queue, "bytes") >= figure(first, "bytes") ||
+            16 * figure(queue, "messages") >= figure(first, "messages"))
+            phrase_add(&list, "%s%s (%s, %.0f messages with %s)", queue == first ? "; most waits for " : ", ",
+                       shell_word(figure_text(queue, "client")).text,
+                       figure_holds(queue, "away") ? "away" : "connected", figure(queue, "messages"),
+                       amount_of_bytes(figure(queue, "bytes")).text);
+    return list;
+}
+
+static const char *how_to_free(const json_t *group)
+{
+    const char *kind = figure_text(largest_content(group), "name");
     if (strcmp(figure_text(group, "service"), NAMES_SERVICE) == 0)
-        return phrase_of("%s", strcmp(kind, "leases") == 0 ? "Revoke leases that are not needed (etcdctl lease list)"
-                                                           : "Delete keys through etcd's API (etcdctl del)");
+        return strcmp(kind, "leases") == 0 ? "Revoke leases that are not needed (etcdctl lease list)"
+                                           : "Delete keys through etcd's API (etcdctl del)";
     if (strcmp(kind, "retained messages") == 0)
-        return phrase_of("Remove retained messages, by publishing an empty retained one to their topics");
-    struct phrase how = phrase_of("End the sessions that are no longer used, by connecting with their client "
-                                  "identifiers and a clean start");
-    if (strcmp(kind, "queued messages") == 0 && client[0] != '\0')
-        phrase_add(&how, "; %s has %s queued. Let the others read, lower --mqtt-queue-max", shell_word(client).text,
-                   amount_of_bytes(figure(group, "large_queue.bytes")).text);
-    return how;
+        return "Remove retained messages, by publishing an empty retained one to their topics";
+    return "Let the clients read their messages, end the sessions that are no longer used (lockstep mqtt list, "
+           "lockstep mqtt end)";
 }
 
 static void remedy_higher_maxmemory(struct advice advice, double limit)
@@ -449,13 +469,13 @@ static void add_full_service(const struct exam *exam, const struct service_room 
     struct advice advice = {
         exam,
         finding_add(exam, room->full ? FINDING_MEMORY_FULL : FINDING_MEMORY_NEARLY_FULL, id,
-                    "the %s (group %s) has room for %s, which is %s, and holds %s%s: %s%s\n%s, or %s.",
+                    "the %s (group %s) has room for %s, which is %s, and holds %s%s: %s%s%s\n%s, or %s.",
                     is_names ? "name service" : "MQTT broker", figure_text(room->group, "name"),
                     amount_of_bytes(room->limit).text, cause.text, amount_of_bytes(figure(room->group, "bytes")).text,
                     contents_of(room->group).text, room->full ? "" : "at the limit ",
                     is_names ? "etcd's puts get \"database space exceeded\""
                              : "new messages and sessions get \"Quota exceeded\"",
-                    how_to_free(room->group).text,
+                    largest_queues(room->group).text, how_to_free(room->group),
                     room->by_maxmemory ? "restart with a higher --maxmemory; CONFIG SET does not change this limit"
                                        : "give the nodes more memory")};
     if (room->by_maxmemory)
@@ -465,10 +485,31 @@ static void add_full_service(const struct exam *exam, const struct service_room 
                            NULL);
 }
 
+static void add_backlog(const struct exam *exam, const struct service_room *room)
+{
+    struct advice advice = {
+        exam, finding_add(
+                  exam, FINDING_MQTT_BACKLOG, figure_id(room->node, "node"),
+                  "queued messages take %s of the %s that the MQTT broker has room for, and publishers are refused "
+                  "when that is full%s\nLet these clients read their messages, or end the sessions that are no longer "
+                  "used with lockstep mqtt end. If messages may be dropped instead, set --mqtt-queue-max or "
+                  "--mqtt-session-expiry-max.",
+                  amount_of_bytes(queued_bytes(room->group)).text, amount_of_bytes(room->limit).text,
+                  largest_queues(room->group).text)};
+    FOR_EACH (queue, figure_at(room->group, "large_queues")) {
+        const char *client = figure_text(queue, "client");
+        if (!figure_holds(queue, "away") || figure(queue, "bytes") < BACKLOG * queued_bytes(room->group) ||
+            strncmp(client, "route ", strlen("route ")) == 0)
+            continue;
+        remedy_begin(advice, "If %s will not return, and its messages may be deleted", shell_word(client).text);
+        step_lockstep_on(advice, "mqtt end", client);
+    }
+}
+
 /* One finding for the group, as the member with the least room sees it. */
 static void look_at_room_of_service(const struct exam *exam, const json_t *group)
 {
-    struct service_room worst = {.node = NULL};
+    struct service_room worst = {.node = NULL}, least = {.node = NULL};
     FOR_EACH (node, exam->nodes) {
         const json_t *own = group_at(node, group);
         if (!figure_holds(own, "member") || !runs_service(own))
@@ -476,9 +517,13 @@ static void look_at_room_of_service(const struct exam *exam, const json_t *group
         const struct service_room room = room_at(node, own);
         if (is_tight(&room) && (worst.node == NULL || room.limit < worst.limit))
             worst = room;
+        if (least.node == NULL || room.limit < least.limit)
+            least = room;
     }
     if (worst.node != NULL)
         add_full_service(exam, &worst);
+    else if (least.node != NULL && queued_bytes(least.group) > BACKLOG * least.limit)
+        add_backlog(exam, &least);
 }
 
 /* ---- suspended members ---- */

@@ -146,13 +146,18 @@ static void a_full_service_is_named_with_what_fills_it(void **state)
     assert_false(advises(nodes, "memory-"));
     tell_group(nodes, 2, 1, "{\"refuses_writes\": true}");
     assert_true(advises(nodes, "memory-full") && advises(nodes, "name service") && advises(nodes, "etcdctl del"));
-    tell_group(
-        nodes, 2, 1,
-        "{\"service\": \"broker\", \"history_bytes\": 0, \"large_queue\": {\"client\": \"old\", \"bytes\": 1024},"
-        "\"contents\": [{\"name\": \"queued messages\", \"count\": 9, \"bytes\": 8e7},"
-        "{\"name\": \"retained messages\", \"count\": 1, \"bytes\": 1e7}]}");
-    assert_true(advises(nodes, "MQTT broker") && advises(nodes, "queued messages: 9") && advises(nodes, "old has 1"));
+    tell_group(nodes, 2, 1,
+               "{\"service\": \"broker\", \"history_bytes\": 0, "
+               "\"large_queues\": [{\"client\": \"old\", \"away\": true, \"messages\": 8, \"bytes\": 7e7}],"
+               "\"contents\": [{\"name\": \"queued messages\", \"count\": 9, \"bytes\": 8e7},"
+               "{\"name\": \"retained messages\", \"count\": 1, \"bytes\": 1e7}]}");
+    assert_true(advises(nodes, "MQTT broker") && advises(nodes, "queued messages: 9") && advises(nodes, "old (away"));
     assert_false(advises(nodes, "allkeys-lru") || advises(nodes, "Remove retained"));
+    tell_group(nodes, 2, 1, "{\"refuses_writes\": false, \"limit_bytes\": 9e8}");
+    assert_false(advises(nodes, "mqtt-backlog"));
+    tell_group(nodes, 2, 1, "{\"limit_bytes\": 7e8}");
+    assert_true(advises(nodes, "mqtt-backlog") && advises(nodes, "old (away") && !advises(nodes, "memory-"));
+    tell_group(nodes, 2, 1, "{\"refuses_writes\": true}");
     tell_group(nodes, 2, 1, "{\"contents\": [{\"name\": \"retained messages\", \"count\": 1, \"bytes\": 9e7}]}");
     assert_true(advises(nodes, "Remove retained"));
     json_decref(nodes);

@@ -148,13 +148,16 @@ static void service_json(const struct node_shares *shares, struct buffer *out)
         name_number(out, "bytes", kind->bytes);
         front_print(out, "}");
     }
+    front_print(out, "],\"large_queues\":[");
+    for (size_t i = 0; i < ROW_CONTENT_QUEUES && contents->queues[i].messages > 0; i++) {
+        front_print(out, "%s{", i > 0 ? "," : "");
+        name_text(out, "client", contents->queues[i].client);
+        name_boolean(out, "away", contents->queues[i].is_away);
+        name_number(out, "messages", contents->queues[i].messages);
+        name_number(out, "bytes", contents->queues[i].bytes);
+        front_print(out, "}");
+    }
     front_print(out, "]");
-    if (contents->largest_bytes == 0)
-        return;
-    front_print(out, ",\"large_queue\":{");
-    name_text(out, "client", contents->largest);
-    name_number(out, "bytes", contents->largest_bytes);
-    front_print(out, "}");
 }
 
 static void shares_json(const struct front *front, uint32_t group, struct buffer *out)

@@ -120,7 +120,7 @@ uint64_t route_mqtt_connect(struct route_runner *runner, struct span filter)
                                                                 .closes_on_failure = true,
                                                                 .receive_max = WINDOW,
                                                                 .expiry_s = SESSION_EXPIRY_S,
-                                                                .queue_max = BROKER_LONG_QUEUE}});
+                                                                .queue_max = BROKER_WHOLE_QUEUE}});
     buffer_free(&client);
     return connects ? routes_of(front)->link_connections : 0;
 }
