@@ -25,9 +25,9 @@ static const struct way {
     {"SETUSER", "resetkeys ~[^#]* -subscribe", true, false, false}, /* of default, whom a login that is void becomes */
     {"SETUSER", "resetkeys resetchannels", true, false, false},
     {"DELUSER", "", true, true, false},
-    {"SETUSER", "off", false, true, false},
+    {"SETUSER", "off", true, true, false},
     {"DELUSER", "", true, true, true},
-    {"SETUSER", "resetpass", false, true, false},
+    {"SETUSER", "resetpass", true, true, false},
 };
 
 struct user {

@@ -29,6 +29,7 @@
 #define LOCKSTEP_MQTT_MQTT_FRONT_H
 
 #include "access/broker_link.h"
+#include "access/proof.h"
 #include "access/front_kind.h"
 #include "access/users.h"
 #include "base/list.h"
@@ -104,6 +105,7 @@ struct mqtt_connection {
     struct mqtt_backlog deferred; /* messages with QoS 0 that wait for the end of its walks */
     struct mqtt_aliases its_aliases, our_aliases;
     struct outside_place place;       /* has its user */
+    struct proof proof;               /* of its login */
     struct buffer certified;          /* the name in its certificate */
     struct buffer will;               /* its topic */
     struct buffer name;               /* the client identifier that it has given */

@@ -6,7 +6,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "access/certified.h"
 #include "base/hash.h"
 #include "base/time.h"
 #include "front/mqtt/mqtt_front.h"
@@ -67,12 +66,12 @@ bool mqtt_judge(struct mqtt_connection *connection, uint16_t op, struct span nam
     return denial.kind == DENIED_NOTHING;
 }
 
-/* The flag is looked up only until the sweep has seen the change of the users. */
+/* The proof is looked at only until the sweep has seen the change of the users. */
 static bool user_is_on(const struct mqtt_connection *connection)
 {
     const struct mqtt_front *front = connection->front;
     const struct known_user *user = connection->place.user;
-    return user != NULL && (front->revocations == front->access->users->revocations || user_has_flag(user->text, "on"));
+    return user != NULL && (front->revocations == front->access->users->revocations || proof_holds(user, connection->proof));
 }
 
 bool mqtt_may_leave_will(const struct mqtt_connection *connection)
@@ -85,7 +84,7 @@ bool mqtt_has_user(struct mqtt_connection *connection)
 {
     if (user_is_on(connection))
         return true;
-    mqtt_fail(connection, MQTT_NOT_AUTHORIZED, "the user of this connection has been deleted or switched off");
+    mqtt_fail(connection, MQTT_NOT_AUTHORIZED, "the user of this connection has been deleted or switched off, or its password has changed");
     return false;
 }
 
@@ -153,21 +152,23 @@ static struct known_user *user_of(struct mqtt_connection *connection, const stru
         struct known_user *user = users_find(users, name);
         uint8_t hash[USER_HASH_SIZE];
         user_hash(packet->password, hash);
+        connection->proof = proof_by_password(users, hash);
         if (users_admit(users, user, hash))
             return user;
-        if (user == NULL && anybody != NULL && !anybody->restricted) /* many devices always send some name */
-            return anybody;
-        record(connection, DENIED_LOGIN,
-               span_of(name.data, name.size < USER_NAME_SIZE_MAX ? name.size : USER_NAME_SIZE_MAX),
-               span_string("CONNECT"));
-        mqtt_fail(connection, MQTT_BAD_LOGIN, "the user name or the password is wrong, or the user is switched off");
-        return NULL;
+        /* Many devices always send some name. */
+        if (user != NULL || users_find_trace(users, name) != NULL || anybody == NULL || anybody->restricted) {
+            record(connection, DENIED_LOGIN,
+                   span_of(name.data, name.size < USER_NAME_SIZE_MAX ? name.size : USER_NAME_SIZE_MAX),
+                   span_string("CONNECT"));
+            mqtt_fail(connection, MQTT_BAD_LOGIN, "the user name or the password is wrong, or the user is switched off");
+            return NULL;
+        }
     }
-    struct known_user *user = certified_user(users, buffer_span(&connection->certified));
-    if (user != NULL ? user_has_flag(user->text, "on") : anybody != NULL)
-        return user != NULL ? user : anybody;
-    mqtt_fail(connection, MQTT_NOT_AUTHORIZED, "this cluster needs a user name and a password");
-    return NULL;
+    struct known_user *user = certified_user(users, buffer_span(&connection->certified), anybody);
+    connection->proof = (struct proof){users->version, user == anybody ? PROOF_NOTHING : PROOF_CERTIFICATE};
+    if (user == NULL)
+        mqtt_fail(connection, MQTT_NOT_AUTHORIZED, "this cluster needs a user name and a password");
+    return user;
 }
 
 /* ---- CONNECT ---- */
@@ -239,6 +240,11 @@ static void join(struct mqtt_connection *connection, const struct mqtt_packet *p
                     .queue_max = front->queue_max,
                     .first_unknown = connection->first_unknown,
                     .arrived_us = arrival_of(connection).earliest_us}};
+    if (broker_link_level(front->link) >= LEVEL_REVOCATION) {
+        step.connect.version = connection->proof.version;
+        step.connect.means = connection->proof.means;
+        step.connect.birth = users_birth(connection->place.user->text);
+    }
     connection->expiry_set = step.connect.expiry_s > front->expiry_s_max;
     if (connection->expiry_set)
         step.connect.expiry_s = front->expiry_s_max;

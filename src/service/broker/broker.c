@@ -1,6 +1,7 @@
 /* The broker (broker.h): from a delivery to its steps, and the ticks that act on deadlines. */
 #include "base/time.h"
 #include "contract/reply.h"
+#include "service/broker/broker_logins.h"
 #include "service/broker/broker_state.h"
 
 enum {
@@ -107,6 +108,7 @@ static struct result execute_batch(struct broker *broker, const struct delivery 
     while (batch.rest.size > 0 && !broker->broadcasts && broker->effort < EFFORT_MAX &&
            passed_events(broker).size < PASS_BYTES) {
         if (!argument_next(&batch.rest, &bytes) || !broker_step_read(bytes, &step) ||
+            (step.kind == BROKER_CONNECT && step.connect.means != 0 && !broker_speaks(broker, LEVEL_REVOCATION)) ||
             (step.kind == BROKER_GO_ON && !broker_speaks(broker, LEVEL_STEPS)) ||
             (step.kind == BROKER_DISCONNECT && step.disconnect.grace_s != 0 && !broker_speaks(broker, LEVEL_FLEETS)))
             result.outcome = BROKER_MALFORMED;
@@ -227,8 +229,14 @@ static struct result execute(struct broker *broker, const struct delivery *deliv
         return execute_batch(broker, delivery, argument);
     if (op == BROKER_OP_STATUS)
         return (struct result){.outcome = BROKER_DONE, .added = status(broker)};
+    if (op == BROKER_OP_LOGINS)
+        return (struct result){.outcome = BROKER_DONE, .added = broker_logins_list(broker, argument)};
     if (delivery->read)
         return result;
+    if (op == BROKER_OP_REVOKE) {
+        broker_logins_revoke(broker, argument);
+        return (struct result){.outcome = BROKER_DONE};
+    }
     if (op == BROKER_OP_OPEN)
         result.outcome = open_link(broker);
     else if (op == OP_TICK)
@@ -283,8 +291,9 @@ static void deliver(void *self, const struct delivery *delivery, struct service_
 {
     struct broker *broker = self;
     uint16_t op = delivery->command.op;
-    bool has_fleets = delivery->level == 0 || delivery->level >= LEVEL_FLEETS;
-    if (op != OP_TICK && (op < BROKER_OP_OPEN || op > (has_fleets ? BROKER_OP_END : BROKER_OP_REFOUND))) {
+    uint32_t level = delivery->level != 0 ? delivery->level : LEVEL_NEWEST;
+    uint16_t last = level >= LEVEL_REVOCATION ? BROKER_OP_REVOKE : level >= LEVEL_FLEETS ? BROKER_OP_END : BROKER_OP_REFOUND;
+    if (op != OP_TICK && (op < BROKER_OP_OPEN || op > last)) {
         (void)reply_error(out->reply, "ERR this group runs the MQTT broker; reach it through --mqtt-port");
         return;
     }
@@ -293,7 +302,7 @@ static void deliver(void *self, const struct delivery *delivery, struct service_
     if (!delivery->read)
         advance(broker, delivery->time_ns);
     struct result result = {.outcome = BROKER_DONE};
-    if (op >= BROKER_OP_SESSIONS) {
+    if (op >= BROKER_OP_SESSIONS && op <= BROKER_OP_END) {
         broker_fleet_command(broker, delivery);
     } else {
         result = execute(broker, delivery);

@@ -46,6 +46,7 @@ enum broker_reason {
     BROKER_NO_SUBSCRIPTION = 0x11,
     BROKER_FAILURE = 0x80, /* this and all above are failures */
     BROKER_PROTOCOL_ERROR = 0x82,
+    BROKER_NOT_AUTHORIZED = 0x87,
     BROKER_TAKEN_OVER = 0x8e,
     BROKER_FILTER_INVALID = 0x8f,
     BROKER_TOPIC_INVALID = 0x90,
@@ -102,6 +103,9 @@ struct broker_connect {
      * one. A session that has ended counts for another minute. */
     uint64_t first_unknown;
     int64_t arrived_us; /* a wall time before which its front did not have it; 0: not told. It is only kept and told */
+    /* From LEVEL_REVOCATION on: the proof of its login (access/proof.h), which is only kept and told. `means` is 0 for
+     * none. A session whose last login was by users up to `birth` is of a deleted user, and ends without its will. */
+    uint64_t version, means, birth;
 };
 
 struct broker_disconnect {

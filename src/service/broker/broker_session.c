@@ -4,6 +4,7 @@
  * a step has ended the connection, and else in a tick. A will is removed by the command that publishes it, so it goes
  * once. */
 #include "base/hash.h"
+#include "service/broker/broker_logins.h"
 #include "service/broker/broker_state.h"
 
 /* A session may be resumed with a will of this size even when memory is full, for it may be the one that frees some. */
@@ -128,6 +129,16 @@ static bool publish_will(struct broker *broker, uint64_t number)
     set_times(broker, &session, session.ends_ms, NEVER_MS);
     broker_session_save(broker, &session);
     return true;
+}
+
+void broker_will_drop(struct broker *broker, uint64_t number)
+{
+    struct session session;
+    if (!broker_remove(broker, ROW_WILLS, key_of(number)))
+        return;
+    broker_session_load(broker, number, &session);
+    set_times(broker, &session, session.ends_ms, NEVER_MS);
+    broker_session_save(broker, &session);
 }
 
 bool broker_session_settle(struct broker *broker, uint64_t number)
@@ -295,6 +306,16 @@ static struct span owner_of(struct broker *broker, uint64_t number)
     return wire_bytes(&label);
 }
 
+/* Of a session that has the same owner by name. */
+static bool is_of_deleted_user(struct broker *broker, uint64_t number, const struct broker_connect *connect)
+{
+    struct wire label = label_of(broker, number);
+    (void)wire_bytes(&label);
+    (void)wire_bytes(&label);
+    uint64_t version = label.rest.size > 0 ? (uint64_t)wire_i64(&label) : 0;
+    return version != 0 && version <= connect->birth;
+}
+
 /* Ends the former connection, and the session too unless it is to be resumed. A will that is due goes out now, so that
  * it precedes what the new connection publishes. */
 static bool clear_the_way(struct broker *broker, uint64_t number, bool resumes, bool is_foreign)
@@ -318,23 +339,34 @@ static bool clear_the_way(struct broker *broker, uint64_t number, bool resumes, 
     return broker_session_settle(broker, number);
 }
 
+static size_t label_size(const struct broker_connect *connect)
+{
+    return 8 + connect->client.size + connect->owner.size + (connect->means != 0 ? 16 : 0);
+}
+
 /* At least what the step adds to broker_bytes, but for a small will. */
 static uint64_t bytes_for(const struct broker_step *step, bool is_new)
 {
     const struct broker_connect *connect = &step->connect;
     uint64_t will = connect->has_will ? ITEM_BYTES + broker_message_size(&step->message) : 0;
     if (is_new)
-        return will + 3 * (uint64_t)ITEM_BYTES + SESSION_PLAIN_SIZE + 2 * connect->client.size + connect->owner.size;
+        return will + 3 * (uint64_t)ITEM_BYTES + SESSION_PLAIN_SIZE + connect->client.size + label_size(connect) - 8;
     return will > ITEM_BYTES + SMALL_WILL_BYTES ? will : 0;
+}
+
+static void write_label(struct broker *broker, uint64_t number, const struct broker_connect *connect)
+{
+    struct buffer *label = broker_scratch(broker, SCRATCH_RECORD);
+    uint8_t *to = wire_put_bytes(wire_put_bytes(scratch_grow(label, label_size(connect)), connect->client), connect->owner);
+    if (connect->means != 0)
+        wire_put_i64(wire_put_i64(to, (int64_t)connect->version), (int64_t)connect->means);
+    broker_set(broker, ROW_LABELS, key_of(number), buffer_span(label));
 }
 
 static struct session begin_session(struct broker *broker, const struct broker_connect *connect)
 {
     uint64_t number = (uint64_t)++broker->numbers.last_session;
-    struct buffer *label = broker_scratch(broker, SCRATCH_RECORD);
-    uint8_t *to = scratch_grow(label, 8 + connect->client.size + connect->owner.size);
-    wire_put_bytes(wire_put_bytes(to, connect->client), connect->owner);
-    broker_set(broker, ROW_LABELS, key_of(number), buffer_span(label));
+    write_label(broker, number, connect);
     broker_set_number(broker, ROW_CLIENTS, key_of_text(connect->client), number);
     return (struct session){.number = number, .ends_ms = NEVER_MS, .will_ms = NEVER_MS};
 }
@@ -430,6 +462,10 @@ bool broker_connect(struct broker *broker, struct link link, const struct broker
     bool is_foreign = number != 0 && !span_equal(owner_of(broker, number), connect->owner);
     if (is_foreign && is_kept_for_owner(broker, link, step, number))
         return true;
+    if (number != 0 && !is_foreign && is_of_deleted_user(broker, number, connect)) {
+        broker_will_drop(broker, number);
+        is_foreign = true;
+    }
     if (number != 0 && !clear_the_way(broker, number, !connect->clean_start && !is_foreign, is_foreign))
         return false;
     number = broker_get_number(broker, ROW_CLIENTS, key_of_text(connect->client));
@@ -445,6 +481,8 @@ bool broker_connect(struct broker *broker, struct link link, const struct broker
         broker_session_load(broker, number, &session);
     else
         session = begin_session(broker, connect);
+    if (number != 0 && broker_speaks(broker, LEVEL_REVOCATION))
+        write_label(broker, number, connect);
     bool present = number != 0 && (session.last_connect & SESSION_REWOUND) == 0;
     attach(broker, &session, link, step);
     broker_tell(broker, link,

@@ -7,7 +7,7 @@
  *     CONNECTIONS    node, tie, connection         u64 session
  *     CLIENTS        client identifier             u64 session
  *     SESSIONS       session                       struct session
- *     LABELS         session                       bytes client identifier, bytes owner
+ *     LABELS         session                       bytes client identifier, bytes owner, perhaps u64 version and means
  *                    0                             the broadcast that is under way, if any (broker_publish.c)
  *                    ENDED_FIRST + a client's hash struct ended
  *     WILLS          session                       message

@@ -82,7 +82,7 @@ static size_t step_body_size(const struct broker_step *step)
     const struct broker_connect *connect = &step->connect;
     switch (step->kind) {
     case BROKER_CONNECT:
-        return CONNECT_HEAD_SIZE + connect->client.size + connect->owner.size + (connect->arrived_us != 0 ? 8 : 0) +
+        return CONNECT_HEAD_SIZE + connect->client.size + connect->owner.size + (connect->means != 0 ? 32 : connect->arrived_us != 0 ? 8 : 0) +
                (connect->has_will ? broker_message_size(&step->message) : 0);
     case BROKER_DISCONNECT:
         return step->disconnect.grace_s != 0 ? 9 : 5;
@@ -107,8 +107,10 @@ static void connect_put(uint8_t *to, const struct broker_step *step)
     to = wire_put_bytes(wire_put_bytes(to, connect->client), connect->owner);
     if (connect->has_will)
         to = broker_message_put(to, &step->message);
-    if (connect->arrived_us != 0)
-        wire_put_i64(to, connect->arrived_us);
+    if (connect->arrived_us != 0 || connect->means != 0)
+        to = wire_put_i64(to, connect->arrived_us);
+    if (connect->means != 0)
+        wire_put_i64(wire_put_i64(wire_put_i64(to, (int64_t)connect->version), (int64_t)connect->means), (int64_t)connect->birth);
 }
 
 bool broker_step_append(struct buffer *steps, const struct broker_step *step)
@@ -154,6 +156,10 @@ static bool connect_read(struct wire *wire, struct broker_step *step)
     if (connect->has_will)
         broker_message_read(wire, &step->message);
     connect->arrived_us = wire->rest.size > 0 ? wire_i64(wire) : 0;
+    bool has_proof = wire->rest.size == 24 && load_u64(wire->rest.data + 8) != 0;
+    connect->version = has_proof ? (uint64_t)wire_i64(wire) : 0;
+    connect->means = has_proof ? (uint64_t)wire_i64(wire) : 0;
+    connect->birth = has_proof ? (uint64_t)wire_i64(wire) : 0;
     return connect->receive_max > 0 && connect->queue_max > 0 && connect->client.size > 0 && step->message.qos <= 2 &&
            connect->client.size <= BROKER_TEXT_BYTES_MAX && connect->owner.size <= BROKER_TEXT_BYTES_MAX;
 }

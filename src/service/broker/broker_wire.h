@@ -30,6 +30,8 @@ enum broker_op {
     BROKER_OP_SESSION,
     BROKER_OP_DISCONNECT,
     BROKER_OP_END,
+    BROKER_OP_LOGINS, /* these two: broker_logins.h */
+    BROKER_OP_REVOKE,
 };
 #define BROKER_NUMBER_LIMIT (UINT64_C(1) << 62)
 #define BROKER_FROM_NODE (UINT64_C(1) << 63)
@@ -46,7 +48,7 @@ enum broker_outcome {
 enum {
     BROKER_BATCH_HEAD_SIZE = 16,
     BROKER_ANSWER_HEAD_SIZE = 5,
-    BROKER_STEP_EXTRA_SIZE = 80, /* at least what a step has beside its texts and bytes */
+    BROKER_STEP_EXTRA_SIZE = 80, /* at least what a step that can be large has beside its texts and bytes */
 };
 
 /* ---- for a link ---- */

@@ -62,16 +62,18 @@ static enum roles_outcome judge(const struct change *change, bool is_confined)
     return is_confined && has_commands(change->text) ? ROLES_DENIED : ROLES_DONE;
 }
 
-/* Takes a deleted role from its users. They only shrink, so there is room. */
-static void withdraw(struct change *change, struct span role)
+/* Users only shrink, so there is room. */
+void kv_roles_withdraw(struct kv_call *call, struct kv_value *users, struct span role)
 {
+    if (!user_take_prefix(&role, ROLES_USER))
+        return;
     char rule[sizeof ROLES_REMOVAL ROLES_GRANT + USER_NAME_SIZE_MAX];
     struct text removal = text_begin(rule, sizeof rule);
     struct user_draft draft = {0};
     text_add(&removal, ROLES_REMOVAL ROLES_GRANT);
     text_add_bytes(&removal, (const char *)role.data, role.size);
-    for (uint64_t rank = 0; rank < items_count(&change->users.items); rank++) {
-        const struct item user = items_at(&change->users.items, rank);
+    for (uint64_t rank = 0; rank < items_count(&users->items); rank++) {
+        const struct item user = items_at(&users->items, rank);
         struct span text = span_from(user.value, USERS_VERSION_SIZE);
         uint8_t name[USER_NAME_SIZE_MAX];
         if (user.key.size > sizeof name || !roles_have(text, ROLES_GRANT, role))
@@ -79,17 +81,14 @@ static void withdraw(struct change *change, struct span role)
         memcpy(name, user.key.data, user.key.size);
         user_draft_begin(&draft, text);
         (void)user_apply(&draft, span_string(rule));
-        (void)kv_users_store(change->call, &change->users, span_of(name, user.key.size),
-                             span_of(draft.bytes, draft.size));
+        (void)kv_users_store(call, users, span_of(name, user.key.size), span_of(draft.bytes, draft.size));
     }
 }
 
 static void delete (struct change *change)
 {
-    struct span role = change->name;
     (void)kv_users_remove(&change->users, change->name);
-    if (user_take_prefix(&role, ROLES_USER))
-        withdraw(change, role);
+    kv_roles_withdraw(change->call, &change->users, change->name);
     kv_users_changed(&change->users);
     kv_call_count(change->call, ROLES_DONE);
 }

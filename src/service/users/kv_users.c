@@ -4,7 +4,9 @@
 #include "service/users/kv_users.h"
 
 #include "service/kv/kv_value.h"
+#include "service/users/user_roles.h"
 #include "service/users/user_since.h"
+#include "service/users/user_trace.h"
 
 bool users_append(struct buffer *list, struct span name, struct span text)
 {
@@ -19,7 +21,7 @@ uint32_t users_count(struct span list)
     uint32_t count = 0;
     bool has_default = false;
     for (struct span last = span_string(""), name, text; list.size > 0; last = name, count++) {
-        if (!users_next(&list, &name, &text) || user_name_check(name) != NULL || text.size > USER_STORED_SIZE_MAX ||
+        if (!users_next(&list, &name, &text) || (user_name_check(name) != NULL && !users_is_trace(name)) || text.size > USER_STORED_SIZE_MAX ||
             user_rules(text).size > USER_SIZE_MAX || span_compare(last, name) >= 0)
             return 0;
         has_default |= span_equal(name, span_string(USER_DEFAULT));
@@ -39,6 +41,11 @@ uint64_t kv_users_version(void *self)
 static bool takes_many(const struct kv *kv)
 {
     return kv->level == 0 || kv->level >= LEVEL_MANY_USERS;
+}
+
+static bool revokes_for_good(const struct kv *kv)
+{
+    return kv->level == 0 || kv->level >= LEVEL_REVOCATION;
 }
 
 static struct item_key version_key(uint64_t version)
@@ -89,19 +96,43 @@ struct span kv_users_text(const struct kv_value *users, struct span name)
     return text.size == 0 && span_equal(name, span_string(USER_DEFAULT)) ? span_string(USER_DEFAULT_TEXT) : text;
 }
 
+/* False: it was not there. */
+static bool erase(struct kv_value *users, struct span name)
+{
+    uint64_t rank;
+    if (!items_search(&users->items, &(struct item_key){.tail = name}, &rank, NULL))
+        return false;
+    items_erase(kv_value_edit(users), rank, 1);
+    note_change(users, name);
+    return true;
+}
+
+/* Removes the trace of an earlier user of that name, which counts as a user without passwords. */
+static bool changes_kind(struct kv_value *users, struct span name, struct span text)
+{
+    uint8_t room[USER_NAME_SIZE_MAX];
+    if (!revokes_for_good(users->kv) || span_equal(name, span_string(USER_DEFAULT)) || users_is_trace(name))
+        return false;
+    struct span old = span_from(record_of(users, name), USERS_VERSION_SIZE);
+    if (old.size == 0)
+        return erase(users, users_trace_name(name, room)) && user_has_passwords(text);
+    return user_has_changed_kind(old) || user_has_passwords(old) != user_has_passwords(text);
+}
+
 /* `text` has at most USER_SIZE_MAX bytes. Who is there already keeps its birth. */
 static void put(struct kv_value *users, struct span name, struct span text)
 {
     struct item_key key = {.tail = name};
     struct item old;
     uint64_t rank;
+    bool has_changed_kind = changes_kind(users, name, text);
     bool there = items_search(&users->items, &key, &rank, &old) && old.value.size >= USERS_VERSION_SIZE;
     uint64_t version = kv_users_version(users->kv);
     uint8_t record[USERS_VERSION_SIZE + USER_STORED_SIZE_MAX];
     struct text since = text_begin((char *)record + USERS_VERSION_SIZE, USER_SINCE_SIZE_MAX);
     store_u64(record, there ? load_u64(old.value.data) : version);
-    if (there && takes_many(users->kv))
-        user_write_since(&since, span_from(old.value, USERS_VERSION_SIZE), text, version);
+    if ((there || has_changed_kind) && takes_many(users->kv))
+        user_write_since(&since, there ? span_from(old.value, USERS_VERSION_SIZE) : text, text, version, has_changed_kind);
     size_t head_size = USERS_VERSION_SIZE + since.length;
     memcpy(record + head_size, text.data, text.size);
     if (there)
@@ -141,14 +172,29 @@ bool kv_users_store(struct kv_call *call, struct kv_value *users, struct span na
     return true;
 }
 
+/* Where "default" needs a password, a user that has always had one gains nothing by being unknown. So clusters that
+ * make and delete many such users collect no traces. */
+static bool leaves_trace(const struct kv_value *users, struct span name)
+{
+    if (!revokes_for_good(users->kv))
+        return false;
+    struct span text = span_from(record_of(users, name), USERS_VERSION_SIZE);
+    struct span anybody = kv_users_text(users, span_string(USER_DEFAULT));
+    return text.size > 0 && !users_is_trace(name) && !user_take_prefix(&name, ROLES_USER) &&
+           (!user_has_passwords(text) || user_has_changed_kind(text) ||
+            (user_has_flag(anybody, "on") && user_has_flag(anybody, "nopass")));
+}
+
+/* A trace is smaller than its user, so there is room. */
 bool kv_users_remove(struct kv_value *users, struct span name)
 {
-    uint64_t rank;
-    if (!items_search(&users->items, &(struct item_key){.tail = name}, &rank, NULL))
-        return false;
-    items_erase(kv_value_edit(users), rank, 1);
-    note_change(users, name);
-    return true;
+    uint8_t room[USER_NAME_SIZE_MAX];
+    if (leaves_trace(users, name)) {
+        struct span trace = users_trace_name(name, room);
+        put(users, trace, span_string(TRACE_TEXT));
+        note_change(users, trace);
+    }
+    return erase(users, name);
 }
 
 /* False: they are not all listed. The oldest version there may have lost some of its changes. */
@@ -206,12 +252,16 @@ void kv_users(struct kv_call *call)
     make_bulk(call, begin);
 }
 
-/* False after an answered error. */
+/* False after an answered error. `reset` takes rights away, so it must not unlock etcd's keys. */
 static bool apply_rules(struct kv_call *call, struct user_draft *draft)
 {
     while (kv_call_more(call)) {
         struct span rule = kv_call_next(call);
+        bool keeps_lock = revokes_for_good(call->kv) && command_word_is(rule, "reset") &&
+                          roles_have(span_of(draft->bytes, draft->size), ROLES_LOGIN, (struct span){0});
         const char *why = user_apply(draft, rule);
+        if (why == NULL && keeps_lock)
+            why = user_apply(draft, span_string(ROLES_LOGIN));
         if (why == NULL)
             continue;
         char error[USER_ERROR_SIZE];
@@ -249,11 +299,35 @@ void kv_users_delete(struct kv_call *call)
     }
     struct kv_value users = kv_value_own(call->kv, "users");
     int64_t count = 0;
-    while (kv_call_more(call))
-        count += kv_users_remove(&users, kv_call_next(call));
+    while (kv_call_more(call)) {
+        struct span name = kv_call_next(call);
+        if (!kv_users_remove(&users, name))
+            continue;
+        count++;
+        if (revokes_for_good(call->kv))
+            kv_roles_withdraw(call, &users, name);
+    }
     if (count > 0)
         kv_users_changed(&users);
     kv_call_count(call, count);
+}
+
+/* Removes the users between two names. An empty name stands for an end of the list. Traces stay. */
+static void remove_between(struct kv_value *users, struct span after, struct span before)
+{
+    uint8_t room[USER_NAME_SIZE_MAX];
+    for (;;) {
+        uint64_t rank;
+        bool is_there = items_search(&users->items, &(struct item_key){.tail = after}, &rank, NULL);
+        if (rank + is_there == items_count(&users->items))
+            return;
+        struct span name = items_at(&users->items, rank + is_there).key;
+        if (name.size > sizeof room || (before.size > 0 && span_compare(name, before) >= 0))
+            return;
+        after = span_of(memcpy(room, name.data, name.size), name.size);
+        if (!users_is_trace(after))
+            (void)kv_users_remove(users, after);
+    }
 }
 
 void kv_users_load(struct kv_call *call)
@@ -263,14 +337,12 @@ void kv_users_load(struct kv_call *call)
     if (kv_call_failed(call, is_list ? NULL : "ERR malformed list of users"))
         return;
     struct kv_value users = kv_value_own(call->kv, "users");
-    uint64_t count = 0;
-    for (struct span name, text; users_next(&list, &name, &text); count++) {
+    struct span last = span_string("");
+    for (struct span name, text; users_next(&list, &name, &text); last = name) {
         put(&users, name, user_rules(text));
-        while (span_compare(items_at(&users.items, count).key, name) < 0)
-            items_erase(kv_value_edit(&users), count, 1);
+        remove_between(&users, last, name);
     }
-    if (items_count(&users.items) > count)
-        items_erase(kv_value_edit(&users), count, items_count(&users.items) - count);
+    remove_between(&users, last, span_string(""));
     note_change(&users, (struct span){0});
     kv_users_changed(&users);
     kv_call_ok(call);

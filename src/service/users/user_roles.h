@@ -2,7 +2,8 @@
  *
  *     etcd-role=NAME          the user has that role. The role `root` may do all, and need not exist
  *     etcd-keys=KEY:END:RW    it may read (R) or write (W) that range. KEY and END are percent-encoded
- *     etcd-login              of "default": etcd's clients must log in, even if those of other ports need not
+ *     etcd-login              of "default": etcd's keys are *locked*. Its clients must log in, even if those of other
+ *                             ports need not, and no other port leads to its keys (access/range_rights.h)
  *
  * The *subject* of a rule is the rule without its rights, and no-SUBJECT removes it. A role is a user named
  * etcd-role:NAME that is switched off. So roles are stored, copied, listed and saved like all users. */
@@ -48,6 +49,11 @@ void roles_print_range(struct text *out, struct span key, struct span end, unsig
  * OP_USERS_ROLES makes the changes of etcd's service Auth, with its checks. Its arguments are two bytes, a user's name
  * and a word. The first byte is the action. The second is 1 if users with rights on commands must not be changed. The
  * answer is an outcome, or an error. */
+
+struct kv_call;
+struct kv_value;
+/* `role` is the name of a deleted user. If that stood for a role, this takes the role from its users. */
+void kv_roles_withdraw(struct kv_call *call, struct kv_value *users, struct span role);
 
 /* The comments say what the word is. */
 enum roles_action {

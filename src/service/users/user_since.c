@@ -2,6 +2,7 @@
 #include "service/users/user_since.h"
 
 #define HEAD " since="
+#define CHANGED_KIND "x"
 enum { PLACE_ON, PLACE_NOPASS, PLACE_PASSWORDS };
 
 /* Takes the word off the text, and returns its numbers. */
@@ -10,6 +11,7 @@ static struct span take_numbers(struct span *text)
     struct span numbers = {0};
     if (!user_take_prefix(text, HEAD))
         return numbers;
+    (void)user_take_prefix(text, CHANGED_KIND);
     for (numbers.data = text->data; numbers.size < text->size && text->data[numbers.size] != ' ';)
         numbers.size++;
     *text = span_from(*text, numbers.size);
@@ -51,11 +53,27 @@ uint64_t user_since(struct span text, const uint8_t hash[USER_HASH_SIZE])
     return number_at(text, hash[0] == 0 ? PLACE_NOPASS : PLACE_ON);
 }
 
-void user_write_since(struct text *out, struct span old, struct span rules, uint64_t version)
+uint64_t user_on_since(struct span text)
+{
+    return number_at(text, PLACE_ON);
+}
+
+bool user_has_passwords(struct span text)
+{
+    return user_line(text, USER_PASSWORDS).size > 0;
+}
+
+bool user_has_changed_kind(struct span text)
+{
+    return user_take_prefix(&text, HEAD CHANGED_KIND);
+}
+
+void user_write_since(struct text *out, struct span old, struct span rules, uint64_t version, bool has_changed_kind)
 {
     uint64_t since[PLACE_PASSWORDS + USER_SIZE_MAX / USER_HASH_SIZE] = {0}, any = 0;
     unsigned count = PLACE_PASSWORDS;
     bool was_on = user_has_flag(old, "on");
+    text_add(out, has_changed_kind ? HEAD CHANGED_KIND : "");
     if (!user_has_flag(rules, "on"))
         return;
     since[PLACE_ON] = was_on ? number_at(old, PLACE_ON) : version;
@@ -66,7 +84,7 @@ void user_write_since(struct text *out, struct span old, struct span rules, uint
     for (unsigned place = 0; place < count; place++)
         any |= since[place];
     for (unsigned place = 0; any != 0 && place < count; place++) {
-        text_add(out, place == 0 ? HEAD : ",");
+        text_add(out, place > 0 ? "," : has_changed_kind ? "" : HEAD);
         text_add_u64(out, since[place]);
     }
 }

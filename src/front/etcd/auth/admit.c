@@ -5,6 +5,7 @@
  * something, and then one more than the number of answers that it waits for. */
 #include <stdio.h>
 
+#include "access/proof.h"
 #include "base/hash.h"
 #include "base/time.h"
 #include "front/etcd/auth/sender.h"
@@ -71,7 +72,7 @@ static uint64_t users_stamp(const struct users *users)
 static uint64_t rights_stamp(const struct known_user *user)
 {
     static const uint64_t key[2];
-    uint64_t stamp = hash_keyed(key, user->selectors.data, user->selectors.size);
+    uint64_t stamp = hash_keyed(key, user->selectors.data, user->selectors.size) + range_is_locked(user->all);
     struct span text;
     for (struct range_holders holders = {0}; range_next_holder(user, &holders, &text);)
         stamp = hash_mix(stamp, hash_keyed(key, roles_rules(text).data, roles_rules(text).size));
@@ -86,7 +87,7 @@ bool etcd_is_still_admitted(struct etcd_call *call)
     if (call->users_stamp == 0 || call->users_stamp == users_stamp(call->front->access.users))
         return true;
     const struct known_user *user = user_of(call);
-    if (user != NULL && user->restricted && rights_stamp(user) != call->rights_stamp)
+    if (user != NULL && range_is_limited(user) && rights_stamp(user) != call->rights_stamp)
         (void)refuse(call, GRPC_UNAVAILABLE, "lockstep: the rights of this call's user have changed; call again");
     call->users_stamp = users_stamp(call->front->access.users);
     return !etcd_call_is_over(call);
@@ -103,7 +104,8 @@ static void one_answered(struct etcd_call *call)
 static bool may_use_keys(struct etcd_call *call, enum range_use use, struct span keys)
 {
     const struct known_user *user = user_of(call);
-    for (struct span key; user != NULL && user->restricted && names_take_key(&keys, &key);) {
+    bool is_limited = user != NULL && range_is_limited(user);
+    for (struct span key; is_limited && names_take_key(&keys, &key);) {
         if (!range_is_allowed(user, use, key, span_string(""))) {
             record(call, DENIED_KEY, user->name, key);
             etcd_call_finish(call, GRPC_PERMISSION_DENIED, ETCD_DENIED);
@@ -185,7 +187,7 @@ static void take_authenticate(struct etcd_call *call, const ProtobufCMessage *me
                          "lockstep: a password for the etcd port may have at most 510 bytes");
     } else if (!sender_is_shut_out(users, name) && login_answer(call, name, password)) {
         return;
-    } else if (!users_demand_etcd_login(users) && users_find(users, name) == NULL) {
+    } else if (!users_demand_etcd_login(users) && users_find(users, name) == NULL && users_find_trace(users, name) == NULL) {
         etcd_call_finish(call, GRPC_FAILED_PRECONDITION, "etcdserver: authentication is not enabled");
     } else {
         record(call, DENIED_LOGIN, name, span_string("Authenticate"));
@@ -283,7 +285,7 @@ static enum etcd_verdict judge_rights(struct etcd_call *call, const ProtobufCMes
     }
     enum etcd_verdict verdict = call->admission == 0 || is_of_auth(call) ? judge_limits(call, user, request)
                                                                          : ETCD_ADMITTED;
-    if (verdict != ETCD_ADMITTED || !user->restricted || is_of_auth(call)) /* those judge their callers themselves */
+    if (verdict != ETCD_ADMITTED || !range_is_limited(user) || is_of_auth(call)) /* those judge their callers themselves */
         return verdict;
     struct needs needs;
     if (!needs_are_met(user, request, access->heap, &needs)) {

@@ -2,7 +2,7 @@
 #ifndef LOCKSTEP_ETCD_AUTH_NEEDS_H
 #define LOCKSTEP_ETCD_AUTH_NEEDS_H
 
-#include "front/etcd/auth/range_rights.h"
+#include "access/range_rights.h"
 #include "front/etcd/etcd_call.h"
 
 enum { NEEDS_LEASES_MAX = NAMES_TXN_OPS_MAX };

@@ -1,7 +1,7 @@
 /* The user of a client (sender.h). */
 #include "front/etcd/auth/sender.h"
 
-#include "access/certified.h"
+#include "access/proof.h"
 #include "front/etcd/auth/token.h"
 #include "front/etcd/etcd_front.h"
 
@@ -20,8 +20,9 @@ struct sender sender_of(const struct etcd_connection *connection, struct span to
     if (verdict == TOKEN_VALID && !sender_is_shut_out(users, user->name))
         return (struct sender){.user = user, .has_token = true};
     struct known_user *anybody = users_demand_etcd_login(users) ? NULL : users_find(users, span_string(USER_DEFAULT));
-    /* Where everybody may do everything, etcd ignores tokens too. */
-    if (token.size > 0 && (anybody == NULL || anybody->restricted)) {
+    /* Where everybody may do everything, etcd ignores tokens too. But a revoked one must not bring more rights. */
+    bool is_revoked = verdict == TOKEN_FALSE && user != NULL && user != anybody;
+    if (token.size > 0 && (anybody == NULL || anybody->restricted || is_revoked)) {
         if (verdict == TOKEN_FALSE)
             users_record_denial(users, &(struct outside_denial){.kind = DENIED_LOGIN,
                                                                 .user = user != NULL ? user->name : span_string(""),
@@ -30,11 +31,9 @@ struct sender sender_of(const struct etcd_connection *connection, struct span to
                                                                 .address = connection->client.address});
         return (struct sender){.code = GRPC_UNAUTHENTICATED, .error = "etcdserver: invalid auth token"};
     }
-    user = certified.size > 0 ? certified_user(users, certified) : NULL;
-    if (user != NULL && user_has_flag(user->text, "on"))
+    user = certified.size > 0 ? certified_user(users, certified, anybody) : anybody;
+    if (user != NULL)
         return (struct sender){.user = user};
-    if (user == NULL && anybody != NULL)
-        return (struct sender){.user = anybody};
     if (certified.size > 0)
         return (struct sender){.code = GRPC_PERMISSION_DENIED, .error = ETCD_DENIED};
     return (struct sender){.code = GRPC_INVALID_ARGUMENT, .error = "etcdserver: user name is empty"};

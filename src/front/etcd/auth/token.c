@@ -12,6 +12,7 @@
 
 #include <sodium.h>
 
+#include "access/proof.h"
 #include "base/panic.h"
 #include "front/etcd/auth/token_sealed.h"
 #include "service/users/user_since.h"
@@ -179,9 +180,12 @@ enum token_verdict token_judge(struct tokens *tokens, const struct users *users,
     struct span bytes = decode(token, room);
     if (!is_signed(bytes))
         return token_judge_sealed(users, bytes, wall_ns, named);
-    *named = users_find(users, span_of(bytes.data + NAME_AT, bytes.size - NAME_AT - SIGNATURE_SIZE));
-    if (*named == NULL ||
-        !(is_genuine(tokens, users, *named, bytes, false) || is_genuine(tokens, users, *named, bytes, true)))
+    struct span name = span_of(bytes.data + NAME_AT, bytes.size - NAME_AT - SIGNATURE_SIZE);
+    if ((*named = users_find(users, name)) == NULL) {
+        *named = users_find_trace(users, name);
+        return TOKEN_FALSE;
+    }
+    if (!(is_genuine(tokens, users, *named, bytes, false) || is_genuine(tokens, users, *named, bytes, true)))
         return TOKEN_FALSE;
     return use(tokens, bytes, wall_ns) ? TOKEN_VALID : TOKEN_EXPIRED;
 }

@@ -3,8 +3,8 @@
  * The copy of the users has caught up before a request gets here, and does so again before a change is answered. */
 #include <stdio.h>
 
+#include "access/range_rights.h"
 #include "contract/reply_read.h"
-#include "front/etcd/auth/range_rights.h"
 #include "front/etcd/auth/sender.h"
 #include "front/etcd/etcd_front.h"
 #include "proto/admin.pb-c.h"

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "access/range_rights.h"
 #include "access/service_group.h"
 #include "base/number.h"
 #include "contract/reply.h"
@@ -136,7 +137,7 @@ static bool is_listed(const struct front_call *call, struct span key)
 {
     size_t size = call_argument(call, 1).size;
     return (key.size == size || key.data[size] == '/') &&
-           user_may_use_key(call->connection->caller.user->selectors, call->spec, MAY_READ, key);
+           range_key_is_allowed(call->connection->caller.user, call->spec, MAY_READ, &key);
 }
 
 /* An empty list means the end, so a page in which the user may see nothing is passed over here. */
@@ -182,7 +183,11 @@ static const char *check(const struct front_call *call, int64_t *seconds)
         return "ERR syntax error";
     if (!is_under_root(key, op == OP_NAME_LIST) || key.size > KEY_SIZE_MAX)
         return "ERR a key of DNS begins with /skydns/, has a name after that, and has at most 512 bytes";
-    if (op != OP_NAME_LIST && !user_may_use_key(call->connection->caller.user->selectors, call->spec, MAY_WRITE, key))
+    const struct known_user *user = call->connection->caller.user;
+    if (range_is_locked(user->all) && !range_key_is_allowed(user, call->spec, MAY_READ | MAY_WRITE, NULL))
+        return "NOPERM etcd's `auth enable` has locked the keys of DNS too; log in as a user with a role for them, or "
+               "with a pattern such as ~/skydns/*";
+    if (op != OP_NAME_LIST && !range_key_is_allowed(user, call->spec, MAY_WRITE, &key))
         return "NOPERM this user may not write that key of the name service";
     if (op == OP_NAME_PUT && call_argument(call, 2).size > VALUE_SIZE_MAX)
         return "ERR the value is over the limit of 65536 bytes for a key of DNS";

@@ -3,17 +3,27 @@
 #include "front/resp/core/front_text.h"
 #include "front/resp/core/front_wrapper.h"
 #include "service/users/user_since.h"
+#include "service/users/user_trace.h"
 
 void front_acl_whoami(struct front_call *call, struct buffer *reply)
 {
     (void)reply_bulk(reply, connection_user(call->connection));
 }
 
+static uint32_t shown_count(const struct users *users)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < users->count; i++)
+        count += !users_is_trace(users->list[i]->name);
+    return count;
+}
+
 void front_acl_users(struct front_call *call, struct buffer *reply)
 {
     const struct rights *rights = &call->front->rights;
-    (void)reply_array(reply, rights->users.count);
+    (void)reply_array(reply, shown_count(&rights->users));
     for (uint32_t i = 0; i < rights->users.count; i++)
+        if (!users_is_trace(rights->users.list[i]->name))
         (void)reply_bulk(reply, rights->users.list[i]->name);
 }
 
@@ -31,9 +41,11 @@ void front_acl_list(struct front_call *call, struct buffer *reply)
 {
     struct front *front = call->front;
     struct user_draft draft = {0};
-    (void)reply_array(reply, front->rights.users.count);
+    (void)reply_array(reply, shown_count(&front->rights.users));
     for (uint32_t i = 0; i < front->rights.users.count; i++) {
         const struct known_user *user = front->rights.users.list[i];
+        if (users_is_trace(user->name))
+            continue;
         buffer_clear(&front->text);
         rights_print_user(&front->text, user->name, text_here(front, user, &draft));
         (void)reply_bulk(reply, buffer_span(&front->text));

@@ -1,8 +1,10 @@
 /* Logging in: AUTH, and the password of this node (requirepass). Texts are those of Redis 7.2.
  *
- * requirepass is one more password of the user "default", at this node alone, and outweighs its nopass. Who was logged
- * in, or came when there was no password, stays so when passwords change. Only a login by users that the cluster had
- * not yet confirmed, or at an earlier process, is judged again. */
+ * requirepass is one more password of the user "default", at this node alone, and outweighs its nopass.
+ *
+ * Unlike in Redis, a login ends with what it rests on (access/proof.h). Only the connection that makes the change is
+ * spared, since it could undo it. */
+#include "base/hash.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/rights/front_password.h"
 #include "front/resp/core/front_text.h"
@@ -80,6 +82,8 @@ static bool welcome(struct connection *connection, struct known_user *user, cons
         return false;
     connection->lacks &= (uint8_t)~LACKS_LOGIN;
     login->on_trial = !connection->front->rights.users.confirmed;
+    login->proof = proof_by_password(&connection->front->rights.users, hash);
+    login->spared = 0;
     if (login->hash != NULL)
         memmove(login->hash, hash, USER_HASH_SIZE);
     rights_bind(connection, user);
@@ -119,16 +123,43 @@ void front_login_demand(struct front *front, const char *error, struct buffer *r
         limits_refuse_place(front, default_user(front), reply);
 }
 
+/* Never 0. */
+static uint64_t digest_of_logins(const struct known_user *user)
+{
+    struct span passwords = user_line(user->text, USER_PASSWORDS);
+    uint64_t own = users_password_is_of(user->all, user->name) ? load_u64(user->all->password_hash + 1) : 0;
+    return hash_keyed((const uint64_t[2]){own, user_has_flag(user->text, "on")}, passwords.data, passwords.size) | 1;
+}
+
+static bool login_holds(struct connection *connection)
+{
+    const struct users *users = &connection->front->rights.users;
+    const struct known_user *user = connection->caller.user;
+    struct login *login = login_of(connection);
+    if (login->on_trial) {
+        login->proof.version = users->version;
+        return users_admit(users, user, connection_password_hash(connection).data);
+    }
+    if (proof_holds(user, login->proof))
+        return true;
+    if (connection_changes_logins(connection))
+        login->spared = digest_of_logins(user);
+    return login->spared == digest_of_logins(user);
+}
+
+/* A connection may stay for another AUTH if nothing goes on in its user's name, and if it would not become "default"
+ * without one. */
 bool front_login_review(struct connection *connection)
 {
     struct login *login = login_of(connection);
-    const uint8_t *hash = connection_password_hash(connection).data;
-    if (login->on_trial && !users_admit(&connection->front->rights.users, connection->caller.user, hash)) {
-        log_out(connection);
-        return !login->carried && connection->listener == NULL && !front_multi_open(connection);
+    if (login_holds(connection)) {
+        login->on_trial = login->on_trial && !connection->front->rights.users.confirmed;
+        return true;
     }
-    login->on_trial = login->on_trial && !connection->front->rights.users.confirmed;
-    return true;
+    bool may_stay = front_has_password(connection->front) && !login->carried && (login->on_trial || login->name == NULL);
+    log_out(connection);
+    return may_stay && connection->listener == NULL && !front_multi_open(connection) && !connection->blocks &&
+           connection->tie == 0 && connection->coordinator == NULL && connection->errand == NULL;
 }
 
 bool connection_log_in(struct connection *connection, struct span user, struct span hash)

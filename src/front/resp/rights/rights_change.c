@@ -1,8 +1,10 @@
 /* ACL SETUSER, DELUSER and LOAD (rights.h): ordered in `default`, and in force at this front before they are answered.
  *
  * The service applies rules to the user as it is then, so changes at several nodes lose nothing of each other. */
+#include "access/range_rights.h"
 #include "front/resp/core/front_errand.h"
 #include "front/resp/core/front_text.h"
+#include "service/users/user_roles.h"
 
 #define NO_MEMORY "OOM no memory left to hold the request"
 
@@ -68,6 +70,24 @@ static bool set_encode(const struct front_call *call, struct buffer *words, stru
     return whole || fail(error, NO_MEMORY);
 }
 
+/* NULL, or what a line or a rule that is missing in the list would open. Only a "default" that has no line has the usual
+ * text letter by letter. */
+static const char *opened_by(const struct users *users, struct span list)
+{
+    const struct known_user *present = users_find(users, span_string(USER_DEFAULT));
+    struct span name, text = {0};
+    while (users_next(&list, &name, &text) && !span_equal(name, present->name))
+        continue;
+    if (range_is_locked(users) && !roles_have(text, ROLES_LOGIN, (struct span){0}))
+        return "its user default lacks the rule etcd-login, so etcd's keys would be unlocked. Add that rule, or run "
+               "`etcdctl auth disable` first. No user was changed";
+    bool is_open = !present->restricted && user_has_flag(present->text, "on") && user_has_flag(present->text, "nopass");
+    if (!is_open && span_equal(text, span_string(USER_DEFAULT_TEXT)))
+        return "it has no line for the user default, and would open the cluster to everybody. Add `user default off`, "
+               "or the rules that default is to have. No user was changed";
+    return NULL;
+}
+
 static bool load_encode(struct front *front, struct buffer *read, struct buffer *out, struct text *error)
 {
     bool has_file = front->options.acl_file != NULL;
@@ -79,6 +99,9 @@ static bool load_encode(struct front *front, struct buffer *read, struct buffer 
     struct span list = buffer_span(has_file ? read : &front->rights.named);
     if (list.size == 0)
         return fail(error, "it names no user, and would open the cluster to everybody. No user was changed");
+    const char *opened = opened_by(&front->rights.users, list);
+    if (opened != NULL)
+        return fail(error, opened);
     return access_compose(out, OP_USERS_LOAD, &list, 1) || fail(error, NO_MEMORY);
 }
 

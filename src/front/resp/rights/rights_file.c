@@ -6,6 +6,7 @@
 #include "front/resp/core/front_text.h"
 #include "front/resp/rights/front_users.h"
 #include "service/users/user_since.h"
+#include "service/users/user_trace.h"
 
 /* ---- writing ---- */
 
@@ -64,6 +65,8 @@ void front_acl_save(struct front_call *call, struct buffer *reply)
         return;
     }
     for (uint32_t i = 0; i < rights->users.count; i++) {
+        if (users_is_trace(rights->users.list[i]->name))
+            continue;
         rights_print_user(&front->text, rights->users.list[i]->name, user_rules(rights->users.list[i]->text));
         front_print(&front->text, "\n");
     }

@@ -3,11 +3,14 @@
  * Until the cluster has confirmed the users, a node answers only what tells of itself, and the rest waits. When the
  * cluster does not answer, a node that remembers its users is no worse off than one that was cut off while it ran: it
  * serves by them whatever needs no quorum of `default`. */
+#include "access/range_rights.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/core/front_wrapper.h"
 #include "front/resp/members/members_state.h"
 #include "front/resp/members/membership.h"
+#include "front/resp/rights/rights_etcd.h"
+#include "front/resp/rights/rights_state.h"
 #include "node/node_loading.h"
 #include "service/directory/directory_borders.h"
 
@@ -165,6 +168,49 @@ static bool judge_transaction(struct connection *connection, struct buffer *repl
                 return false;
         } while (command_unwrap(&command, &command));
     return true;
+}
+
+/* ---- etcd's keys ---- */
+
+static bool judge_for_etcd(struct connection *connection, const struct user_request *request, struct buffer *reply)
+{
+    const char *refusal = rights_etcd_refusal(connection, request);
+    if (refusal == NULL)
+        return true;
+    rights_log(connection->front, connection, connection->caller.user->name, DENIED_COMMAND,
+               span_string(request->spec->name));
+    (void)reply_error(reply, refusal);
+    return false;
+}
+
+/* The keys may have been locked since its commands were collected. */
+static bool judge_transaction_for_etcd(struct connection *connection, struct buffer *reply)
+{
+    struct span rest = buffer_span(&connection->transaction->queued), name;
+    for (struct command command; command_next(&rest, &command);) {
+        if ((command.flags & TRANSACTION_LOCAL) != 0)
+            command.argc -= argument_next(&command.arguments, &name);
+        const struct user_request request = {.spec = command_by_op(command.op == OP_USERS_SET      ? OP_ACL_SETUSER
+                                                                   : command.op == OP_USERS_DELETE ? OP_ACL_DELUSER
+                                                                   : command.op == OP_USERS_LOAD   ? OP_ACL_LOAD
+                                                                                                   : command.op),
+                                             .argc = command.argc,
+                                             .encoded = command.arguments};
+        if (request.spec != NULL && !judge_for_etcd(connection, &request, reply))
+            return false;
+    }
+    return true;
+}
+
+bool rights_allow_past_etcd(struct front_call *call, struct buffer *reply)
+{
+    struct connection *connection = call->connection;
+    if (front_multi_open(connection) && front_is_exec(call))
+        return !range_is_locked(&call->front->rights.users) || judge_transaction_for_etcd(connection, reply);
+    if (!rights_etcd_may_close(call->spec)) /* none of those can be wrapped */
+        return true;
+    const struct user_request request = rights_request_of(call->spec, &call->words);
+    return judge_for_etcd(connection, &request, reply);
 }
 
 const char *rights_unconfirmed(const struct front *front)

@@ -11,6 +11,7 @@
 #include "front/resp/settings/cluster_settings.h"
 #include "node/capabilities.h"
 #include "service/users/user_since.h"
+#include "service/users/user_trace.h"
 
 static const int64_t POLL_NS = NS_PER_S, AGAIN_NS = 50 * NS_PER_MS;
 
@@ -101,8 +102,8 @@ static bool are_as_named(const struct rights *rights)
 {
     struct span list = buffer_span(&rights->named), name, text;
     for (struct known_user *const *user = rights->users.list; user < rights->users.list + rights->users.count; user++)
-        if (!users_next(&list, &name, &text) || !span_equal(name, (*user)->name) ||
-            !span_equal(text, user_rules((*user)->text)))
+        if (!users_is_trace((*user)->name) && (!users_next(&list, &name, &text) || !span_equal(name, (*user)->name) ||
+            !span_equal(text, user_rules((*user)->text))))
             return false;
     return list.size == 0;
 }

@@ -4,6 +4,7 @@
 #include "front/resp/rights/rights_state.h"
 #include "service/users/user_roles.h"
 #include "service/users/user_since.h"
+#include "service/users/user_trace.h"
 
 enum { LOG_COUNT_USUAL = 128 };
 
@@ -127,7 +128,7 @@ void rights_review_all(struct front *front)
         if (connection == NULL || connection->broken)
             continue;
         /* Who makes a change gets its answer first. */
-        if (!rights_review(connection) && !(connection->errand != NULL && rights_op_changes(connection->last_op)))
+        if (!rights_review(connection) && !connection_changes_logins(connection))
             connection_break(connection);
     }
 }
@@ -222,13 +223,14 @@ static bool take_change(struct adoption *adoption, struct span name, struct span
     if (record.size <= USERS_VERSION_SIZE) {
         if (span_equal(name, span_string(USER_DEFAULT)))
             return false;
+        adoption->revokes = true; /* even one that was never seen here may have left something behind */
         if (old == NULL)
             return true;
         retire(adoption, old);
         memmove(users->list + place, users->list + place + 1, (--users->count - place) * sizeof user);
         return true;
     }
-    if (user_name_check(name) != NULL || record.size > USERS_VERSION_SIZE + USER_STORED_SIZE_MAX ||
+    if ((user_name_check(name) != NULL && !users_is_trace(name)) || record.size > USERS_VERSION_SIZE + USER_STORED_SIZE_MAX ||
         !array_reserve(adoption->front->heap, &users->list, &users->capacity, users->count + 1) ||
         (user = renew(adoption, old, name, span_from(record, USERS_VERSION_SIZE))) == NULL)
         return false;
@@ -251,8 +253,10 @@ static bool take(struct adoption *adoption, uint64_t version, struct span list)
         buffer_free(&usual);
         return taken;
     }
-    if (!argument_next(&changes, &name) || name.size > 0)
+    if (!argument_next(&changes, &name) || name.size > 0) {
+        adoption->revokes = version > rights->users.version + 1; /* a user may have come and gone */
         return take_list(adoption, list);
+    }
     while (argument_next(&changes, &name))
         if (!argument_next(&changes, &record) || !take_change(adoption, name, record))
             return false;

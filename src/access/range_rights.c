@@ -1,5 +1,5 @@
 /* Rights on ranges (range_rights.h). */
-#include "front/etcd/auth/range_rights.h"
+#include "access/range_rights.h"
 
 #include "service/kv/kv_glob.h"
 #include "service/users/user_roles.h"
@@ -140,22 +140,45 @@ bool range_is_root(const struct known_user *user)
 
 /* ---- both ---- */
 
-/* A range that is NULL stands for any keys at all. */
-static bool allows(const struct known_user *user, enum range_use use, const struct range *range)
+bool range_is_locked(const struct users *users)
 {
-    static const uint16_t ops[] = {[RANGE_READ] = OP_GET, [RANGE_PUT] = OP_SET, [RANGE_DELETE] = OP_DEL};
-    const struct user_request request = {.spec = command_by_op(ops[use])};
-    unsigned needed = use == RANGE_READ ? MAY_READ : MAY_WRITE;
+    const struct known_user *anybody = users_find(users, span_string(USER_DEFAULT));
+    return anybody != NULL && roles_have(anybody->text, ROLES_LOGIN, (struct span){0});
+}
+
+bool range_is_limited(const struct known_user *user)
+{
+    return user->restricted || range_is_locked(user->all);
+}
+
+/* A range that is NULL stands for any keys at all. */
+static bool allows_command(const struct known_user *user, const struct command_spec *spec, unsigned needed,
+                           const struct range *range)
+{
+    const struct user_request request = {.spec = spec};
+    bool is_locked = range_is_locked(user->all);
     struct span rest = user->selectors, before = rest;
     for (struct selector selector; user_next_selector(&rest, &selector); before = rest) {
         /* The request names no key, so this judges the command alone. */
         if (user_judge(span_of(before.data, before.size - rest.size), &request).kind != DENIED_NOTHING)
             continue;
         for (struct span rule; user_next_word(&selector.keys, &rule);)
-            if ((user_take_key_rights(&rule) & needed) != 0 && (range == NULL || pattern_covers(rule, range)))
+            if ((user_take_key_rights(&rule) & needed) != 0 && (!is_locked || (rule.size > 0 && rule.data[0] == '/')) && (range == NULL || pattern_covers(rule, range)))
                 return true;
     }
     return roles_allow(user, needed, range);
+}
+
+static bool allows(const struct known_user *user, enum range_use use, const struct range *range)
+{
+    static const uint16_t ops[] = {[RANGE_READ] = OP_GET, [RANGE_PUT] = OP_SET, [RANGE_DELETE] = OP_DEL};
+    return allows_command(user, command_by_op(ops[use]), use == RANGE_READ ? MAY_READ : MAY_WRITE, range);
+}
+
+bool range_key_is_allowed(const struct known_user *user, const struct command_spec *spec, unsigned right,
+                          const struct span *key)
+{
+    return allows_command(user, spec, right, key != NULL ? &(struct range){.key = *key} : NULL);
 }
 
 bool range_is_allowed(const struct known_user *user, enum range_use use, struct span key, struct span end)

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "front/etcd/auth/range_rights.h"
+#include "access/range_rights.h"
 #include "service/kv/kv_glob.h"
 #include "service/names/names.h"
 #include "service/users/user_roles.h"
@@ -36,6 +36,7 @@ static struct span bytes_of(const struct word *word)
     return span_of(word->bytes, word->size);
 }
 
+static const struct users no_users;
 static struct word keys[156], patterns[156];
 enum { SHORT_KEYS = 31 }; /* of up to two bytes */
 
@@ -56,7 +57,7 @@ static void a_range_is_allowed_only_if_all_its_keys_are(void **state)
         char selectors[32];
         struct span pattern = bytes_of(word);
         snprintf(selectors, sizeof selectors, " ~%.*s\n\n +get\n", (int)pattern.size, (const char *)pattern.data);
-        const struct known_user user = {.selectors = span_string(selectors)};
+        const struct known_user user = {.selectors = span_string(selectors), .all = &no_users};
         bool is_prefix = pattern.size > 1 && pattern.data[0] == 'a' && pattern.data[pattern.size - 1] == '*' &&
                          (pattern.size == 2 || pattern.data[1] == 'a' || pattern.data[1] == 0xff);
         for (size_t i = 1; i < SHORT_KEYS; i++) {
@@ -91,7 +92,7 @@ static void granted_ranges_are_joined(void **state)
             if (i % 2 == 1)
                 roles_print_range(&rules, bounds[i - 1], bounds[i], MAY_READ);
         }
-        const struct known_user user = {.text = span_string(text)};
+        const struct known_user user = {.text = span_string(text), .all = &no_users};
         for (size_t i = 21; i < 21 * 21; i++) {
             struct span key = bytes_of(&keys[i / 21]), end = bytes_of(&keys[i % 21]);
             bool all = true;
