@@ -39,14 +39,16 @@ def switch_on(cluster):
     old.expect("ACL SETUSER default >hush-new", "QUEUED").expect("EXEC", ["OK", "OK"])
     for port in ports(cluster):
         assert serves(port, APP) and serves(port, OLD) and serves(port, "hush-new"), port
-    Session(cluster.port, ADMIN).expect("ACL SETUSER default off", "OK")
-    for port in ports(cluster):
-        Session(port).expect(f"AUTH {OLD}", "-WRONGPASS").expect("GET app:probe", "-NOAUTH")
     old.expect("ECHO last", "last")
     while "last" not in (line := monitor.read()):
         assert "hush" not in line, line
     slow = str(old("SLOWLOG GET -1"))
     assert "SETUSER" in slow and "hush" not in slow + str(old("ACL LOG")), slow
+    Session(cluster.port, ADMIN).expect("ACL SETUSER default off", "OK")
+    for port in ports(cluster):
+        Session(port).expect(f"AUTH {OLD}", "-WRONGPASS").expect("GET app:probe", "-NOAUTH")
+    old.expect("ECHO last", "-NOAUTH")
+    assert "hush" not in str(Session(cluster.port + 1, ADMIN)("ACL LOG"))
 
 
 def everywhere(cluster):
