@@ -136,7 +136,8 @@ def connections():
 
 def wills_and_sessions():
     """The node of the devices is stopped, so only the other nodes can see to their wills."""
-    changes = {"deleted": ["ACL DELUSER deleted"], "reborn": ["ACL DELUSER reborn", "ACL SETUSER reborn on >p &* +@all"],
+    changes = {"deleted": ["ACL DELUSER deleted"],
+               "reborn": ["ACL DELUSER reborn", "ACL SETUSER reborn on >p &* +@all"],
                "off": ["ACL SETUSER off off", "ACL SETUSER off on"], "narrowed": ["ACL SETUSER narrowed -publish"],
                "changed": ["ACL SETUSER changed resetpass >q", "ACL SETUSER changed >p"],
                "kept": ["ACL SETUSER kept >q maxrate=1000"]}
@@ -176,8 +177,8 @@ def auth_enable():
     early, monitor = redis(), redis()
     early("MULTI", "ACL SETUSER default no-etcd-login")
     monitor("MONITOR")
-    for path, body in (("user/add", {"name": "root", "password": "r"}), ("user/grant", {"user": "root", "role": "root"}),
-                       ("enable", {})):
+    for path, body in (("user/add", {"name": "root", "password": "r"}),
+                       ("user/grant", {"user": "root", "role": "root"}), ("enable", {})):
         assert "error" not in etcd("auth/" + path, body), path
     root = token_of("root", "r")
     assert "header" in etcd("kv/put", {"key": b64(key), "value": b64(SECRET)}, root)

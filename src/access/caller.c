@@ -19,7 +19,8 @@ struct denial caller_judge(const struct caller *caller, const struct user_reques
     const struct users *users = caller->user->all;
     struct denial denial = user_judge(caller->user->selectors, request);
     /* Somebody must be able to give the commands that the lock on etcd's keys closes to "default". */
-    if (denial.kind != DENIED_NOTHING && range_is_root(caller->user) && range_is_locked(users) && !users_demand_login(users))
+    if (denial.kind != DENIED_NOTHING && range_is_root(caller->user) && range_is_locked(users) &&
+        !users_demand_login(users))
         return user_judge(users_find(users, span_string(USER_DEFAULT))->selectors, request);
     return denial;
 }

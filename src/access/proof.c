@@ -31,7 +31,8 @@ bool proof_is_of(const struct known_user *user, struct proof proof)
 
 static bool takes_certificate(const struct known_user *user)
 {
-    return user_has_flag(user->text, "nopass") || !(user_has_passwords(user->text) || user_has_changed_kind(user->text));
+    return user_has_flag(user->text, "nopass") ||
+           !(user_has_passwords(user->text) || user_has_changed_kind(user->text));
 }
 
 static bool is_password_of(const struct known_user *user, const uint8_t *hash, struct proof proof)

@@ -163,7 +163,8 @@ static bool allows_command(const struct known_user *user, const struct command_s
         if (user_judge(span_of(before.data, before.size - rest.size), &request).kind != DENIED_NOTHING)
             continue;
         for (struct span rule; user_next_word(&selector.keys, &rule);)
-            if ((user_take_key_rights(&rule) & needed) != 0 && (!is_locked || (rule.size > 0 && rule.data[0] == '/')) && (range == NULL || pattern_covers(rule, range)))
+            if ((user_take_key_rights(&rule) & needed) != 0 && (!is_locked || (rule.size > 0 && rule.data[0] == '/')) &&
+                (range == NULL || pattern_covers(rule, range)))
                 return true;
     }
     return roles_allow(user, needed, range);

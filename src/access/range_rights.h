@@ -4,8 +4,8 @@
  * A single key may match any pattern. A range must lie within one pattern that is a prefix followed by a star, because
  * only such a pattern is sure to match every key that the range may ever hold.
  *
- * `auth enable` *locks* the keys. Then a pattern counts only if it begins with a slash, as those do that are written for
- * etcd's keys. So a user with all of Redis' keys has none of etcd's. */
+ * `auth enable` *locks* the keys. Then a pattern counts only if it begins with a slash, as those do that are written
+ * for etcd's keys. So a user with all of Redis' keys has none of etcd's. */
 #ifndef LOCKSTEP_ACCESS_RANGE_RIGHTS_H
 #define LOCKSTEP_ACCESS_RANGE_RIGHTS_H
 

@@ -144,7 +144,9 @@ static void start_front(struct heap *heap)
                                  .list = known,
                                  .count = 1,
                                  .confirmed = true};
-    anybody = (struct known_user){.name = span_string(USER_DEFAULT), .text = span_string(USER_DEFAULT_TEXT)};
+    static const char record[] = "\0\0\0\0\0\0\0\0" USER_DEFAULT_TEXT;
+    anybody = (struct known_user){
+        .name = span_string(USER_DEFAULT), .text = span_string(record + USERS_VERSION_SIZE), .all = &users};
     front = kind->create(&(struct front_setup){
         .access = {.heap = heap, .node = machine->node, .door = 2, .users = &users, .now_ns = machine->bench->now_ns},
         .values = values});

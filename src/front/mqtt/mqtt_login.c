@@ -71,7 +71,8 @@ static bool user_is_on(const struct mqtt_connection *connection)
 {
     const struct mqtt_front *front = connection->front;
     const struct known_user *user = connection->place.user;
-    return user != NULL && (front->revocations == front->access->users->revocations || proof_holds(user, connection->proof));
+    return user != NULL &&
+           (front->revocations == front->access->users->revocations || proof_holds(user, connection->proof));
 }
 
 bool mqtt_may_leave_will(const struct mqtt_connection *connection)
@@ -84,7 +85,8 @@ bool mqtt_has_user(struct mqtt_connection *connection)
 {
     if (user_is_on(connection))
         return true;
-    mqtt_fail(connection, MQTT_NOT_AUTHORIZED, "the user of this connection has been deleted or switched off, or its password has changed");
+    mqtt_fail(connection, MQTT_NOT_AUTHORIZED,
+              "the user of this connection has been deleted or switched off, or its password has changed");
     return false;
 }
 
@@ -160,7 +162,8 @@ static struct known_user *user_of(struct mqtt_connection *connection, const stru
             record(connection, DENIED_LOGIN,
                    span_of(name.data, name.size < USER_NAME_SIZE_MAX ? name.size : USER_NAME_SIZE_MAX),
                    span_string("CONNECT"));
-            mqtt_fail(connection, MQTT_BAD_LOGIN, "the user name or the password is wrong, or the user is switched off");
+            mqtt_fail(connection, MQTT_BAD_LOGIN,
+                      "the user name or the password is wrong, or the user is switched off");
             return NULL;
         }
     }

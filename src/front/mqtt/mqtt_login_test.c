@@ -95,7 +95,9 @@ static int set_up(void **state)
     static struct known_user *known[] = {&anybody};
     static struct users users = {.keeper.take_place = take_place, .list = known, .count = 1, .confirmed = true};
     (void)state;
-    anybody = (struct known_user){.name = span_string(USER_DEFAULT), .text = span_string(USER_DEFAULT_TEXT)};
+    static const char record[] = "\0\0\0\0\0\0\0\0" USER_DEFAULT_TEXT;
+    anybody = (struct known_user){
+        .name = span_string(USER_DEFAULT), .text = span_string(record + USERS_VERSION_SIZE), .all = &users};
     memset(&rig, 0, sizeof rig);
     rig.bench = bench_create(NODES, protocol_find("raft"), &broker_service);
     rig.heap = heap_create_system(64 << 20);

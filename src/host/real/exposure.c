@@ -62,8 +62,8 @@ static struct exposure look(const struct real_host *host)
     bool reads = anybody != NULL && !users_demand_etcd_login(users) && may_read_by(anybody->selectors, OP_GET),
          certifies = tls->auth_clients == TLS_YES;
     exposure.guards_etcd = (etcd.tls_port != 0 && certifies) || ((etcd.port != 0 || etcd.tls_port != 0) && !reads);
-    if (anybody != NULL && (!range_is_locked(users) || range_is_root(anybody)) && (tls->plain_port != 0 || (tls->port != 0 && !certifies)) &&
-        may_reach_keys(anybody->selectors))
+    if (anybody != NULL && (!range_is_locked(users) || range_is_root(anybody)) &&
+        (tls->plain_port != 0 || (tls->port != 0 && !certifies)) && may_reach_keys(anybody->selectors))
         exposure.open |= OPEN_REDIS;
     if (reads && (etcd.port != 0 || (etcd.tls_port != 0 && !certifies)))
         exposure.open |= OPEN_ETCD;

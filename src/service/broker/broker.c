@@ -292,7 +292,9 @@ static void deliver(void *self, const struct delivery *delivery, struct service_
     struct broker *broker = self;
     uint16_t op = delivery->command.op;
     uint32_t level = delivery->level != 0 ? delivery->level : LEVEL_NEWEST;
-    uint16_t last = level >= LEVEL_REVOCATION ? BROKER_OP_REVOKE : level >= LEVEL_FLEETS ? BROKER_OP_END : BROKER_OP_REFOUND;
+    uint16_t last = level >= LEVEL_REVOCATION ? BROKER_OP_REVOKE
+                    : level >= LEVEL_FLEETS   ? BROKER_OP_END
+                                              : BROKER_OP_REFOUND;
     if (op != OP_TICK && (op < BROKER_OP_OPEN || op > last)) {
         (void)reply_error(out->reply, "ERR this group runs the MQTT broker; reach it through --mqtt-port");
         return;

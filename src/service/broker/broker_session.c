@@ -357,7 +357,8 @@ static uint64_t bytes_for(const struct broker_step *step, bool is_new)
 static void write_label(struct broker *broker, uint64_t number, const struct broker_connect *connect)
 {
     struct buffer *label = broker_scratch(broker, SCRATCH_RECORD);
-    uint8_t *to = wire_put_bytes(wire_put_bytes(scratch_grow(label, label_size(connect)), connect->client), connect->owner);
+    uint8_t *to = wire_put_bytes(wire_put_bytes(scratch_grow(label, label_size(connect)), connect->client),
+                                 connect->owner);
     if (connect->means != 0)
         wire_put_i64(wire_put_i64(to, (int64_t)connect->version), (int64_t)connect->means);
     broker_set(broker, ROW_LABELS, key_of(number), buffer_span(label));

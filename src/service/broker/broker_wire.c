@@ -82,7 +82,10 @@ static size_t step_body_size(const struct broker_step *step)
     const struct broker_connect *connect = &step->connect;
     switch (step->kind) {
     case BROKER_CONNECT:
-        return CONNECT_HEAD_SIZE + connect->client.size + connect->owner.size + (connect->means != 0 ? 32 : connect->arrived_us != 0 ? 8 : 0) +
+        return CONNECT_HEAD_SIZE + connect->client.size + connect->owner.size +
+               (connect->means != 0        ? 32
+                : connect->arrived_us != 0 ? 8
+                                           : 0) +
                (connect->has_will ? broker_message_size(&step->message) : 0);
     case BROKER_DISCONNECT:
         return step->disconnect.grace_s != 0 ? 9 : 5;
@@ -110,7 +113,8 @@ static void connect_put(uint8_t *to, const struct broker_step *step)
     if (connect->arrived_us != 0 || connect->means != 0)
         to = wire_put_i64(to, connect->arrived_us);
     if (connect->means != 0)
-        wire_put_i64(wire_put_i64(wire_put_i64(to, (int64_t)connect->version), (int64_t)connect->means), (int64_t)connect->birth);
+        wire_put_i64(wire_put_i64(wire_put_i64(to, (int64_t)connect->version), (int64_t)connect->means),
+                     (int64_t)connect->birth);
 }
 
 bool broker_step_append(struct buffer *steps, const struct broker_step *step)

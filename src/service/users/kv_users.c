@@ -21,8 +21,8 @@ uint32_t users_count(struct span list)
     uint32_t count = 0;
     bool has_default = false;
     for (struct span last = span_string(""), name, text; list.size > 0; last = name, count++) {
-        if (!users_next(&list, &name, &text) || (user_name_check(name) != NULL && !users_is_trace(name)) || text.size > USER_STORED_SIZE_MAX ||
-            user_rules(text).size > USER_SIZE_MAX || span_compare(last, name) >= 0)
+        if (!users_next(&list, &name, &text) || (user_name_check(name) != NULL && !users_is_trace(name)) ||
+            text.size > USER_STORED_SIZE_MAX || user_rules(text).size > USER_SIZE_MAX || span_compare(last, name) >= 0)
             return 0;
         has_default |= span_equal(name, span_string(USER_DEFAULT));
     }
@@ -132,7 +132,8 @@ static void put(struct kv_value *users, struct span name, struct span text)
     struct text since = text_begin((char *)record + USERS_VERSION_SIZE, USER_SINCE_SIZE_MAX);
     store_u64(record, there ? load_u64(old.value.data) : version);
     if ((there || has_changed_kind) && takes_many(users->kv))
-        user_write_since(&since, there ? span_from(old.value, USERS_VERSION_SIZE) : text, text, version, has_changed_kind);
+        user_write_since(&since, there ? span_from(old.value, USERS_VERSION_SIZE) : text, text, version,
+                         has_changed_kind);
     size_t head_size = USERS_VERSION_SIZE + since.length;
     memcpy(record + head_size, text.data, text.size);
     if (there)

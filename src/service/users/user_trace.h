@@ -2,7 +2,8 @@
  *
  * A certificate, a token or an MQTT login whose name is unknown may count as "default". So deleting a user would give
  * its clients the rights of "default". A *trace* prevents that. It is an entry among the users that is switched off and
- * never shown. Its name is a space and the user's name, which no client can create. A new user of that name replaces it.
+ * never shown. Its name is a space and the user's name, which no client can create. A new user of that name replaces
+ * it.
  */
 #ifndef LOCKSTEP_SERVICE_USERS_USER_TRACE_H
 #define LOCKSTEP_SERVICE_USERS_USER_TRACE_H

@@ -187,7 +187,8 @@ static void take_authenticate(struct etcd_call *call, const ProtobufCMessage *me
                          "lockstep: a password for the etcd port may have at most 510 bytes");
     } else if (!sender_is_shut_out(users, name) && login_answer(call, name, password)) {
         return;
-    } else if (!users_demand_etcd_login(users) && users_find(users, name) == NULL && users_find_trace(users, name) == NULL) {
+    } else if (!users_demand_etcd_login(users) && users_find(users, name) == NULL &&
+               users_find_trace(users, name) == NULL) {
         etcd_call_finish(call, GRPC_FAILED_PRECONDITION, "etcdserver: authentication is not enabled");
     } else {
         record(call, DENIED_LOGIN, name, span_string("Authenticate"));
@@ -285,7 +286,8 @@ static enum etcd_verdict judge_rights(struct etcd_call *call, const ProtobufCMes
     }
     enum etcd_verdict verdict = call->admission == 0 || is_of_auth(call) ? judge_limits(call, user, request)
                                                                          : ETCD_ADMITTED;
-    if (verdict != ETCD_ADMITTED || !range_is_limited(user) || is_of_auth(call)) /* those judge their callers themselves */
+    if (verdict != ETCD_ADMITTED || !range_is_limited(user) || is_of_auth(call)) /* those judge their callers themselves
+                                                                                  */
         return verdict;
     struct needs needs;
     if (!needs_are_met(user, request, access->heap, &needs)) {

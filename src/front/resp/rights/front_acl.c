@@ -24,7 +24,7 @@ void front_acl_users(struct front_call *call, struct buffer *reply)
     (void)reply_array(reply, shown_count(&rights->users));
     for (uint32_t i = 0; i < rights->users.count; i++)
         if (!users_is_trace(rights->users.list[i]->name))
-        (void)reply_bulk(reply, rights->users.list[i]->name);
+            (void)reply_bulk(reply, rights->users.list[i]->name);
 }
 
 /* With the password of this node, where that is one of the user's. */

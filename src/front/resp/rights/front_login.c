@@ -156,7 +156,8 @@ bool front_login_review(struct connection *connection)
         login->on_trial = login->on_trial && !connection->front->rights.users.confirmed;
         return true;
     }
-    bool may_stay = front_has_password(connection->front) && !login->carried && (login->on_trial || login->name == NULL);
+    bool may_stay = front_has_password(connection->front) && !login->carried &&
+                    (login->on_trial || login->name == NULL);
     log_out(connection);
     return may_stay && connection->listener == NULL && !front_multi_open(connection) && !connection->blocks &&
            connection->tie == 0 && connection->coordinator == NULL && connection->errand == NULL;

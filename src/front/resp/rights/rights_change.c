@@ -70,8 +70,8 @@ static bool set_encode(const struct front_call *call, struct buffer *words, stru
     return whole || fail(error, NO_MEMORY);
 }
 
-/* NULL, or what a line or a rule that is missing in the list would open. Only a "default" that has no line has the usual
- * text letter by letter. */
+/* NULL, or what a line or a rule that is missing in the list would open. Only a "default" that has no line has the
+ * usual text letter by letter. */
 static const char *opened_by(const struct users *users, struct span list)
 {
     const struct known_user *present = users_find(users, span_string(USER_DEFAULT));

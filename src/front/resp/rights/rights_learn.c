@@ -103,7 +103,7 @@ static bool are_as_named(const struct rights *rights)
     struct span list = buffer_span(&rights->named), name, text;
     for (struct known_user *const *user = rights->users.list; user < rights->users.list + rights->users.count; user++)
         if (!users_is_trace((*user)->name) && (!users_next(&list, &name, &text) || !span_equal(name, (*user)->name) ||
-            !span_equal(text, user_rules((*user)->text))))
+                                               !span_equal(text, user_rules((*user)->text))))
             return false;
     return list.size == 0;
 }

@@ -26,7 +26,8 @@ static enum front_outcome admit(struct front_call *call)
         return front_refuse_value(call);
     }
     buffer_clear(&front->other);
-    if (((call->connection->lacks & LACKS_FREEDOM) != 0 && !rights_allow(call, &front->other)) || !rights_allow_past_etcd(call, &front->other))
+    if (((call->connection->lacks & LACKS_FREEDOM) != 0 && !rights_allow(call, &front->other)) ||
+        !rights_allow_past_etcd(call, &front->other))
         return front_refuse_with(call, buffer_span(&front->other));
     return FRONT_PASSED;
 }

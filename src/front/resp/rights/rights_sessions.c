@@ -73,7 +73,8 @@ static void answered(const struct ask *ask, const struct answer *answer)
     if (answer->kind == ANSWER_VALUE && front_glob(span_string("-ERR this group runs the MQTT broker*"), answer->bytes))
         sweep->rounds = 0; /* it is below LEVEL_REVOCATION */
     else if (answer->kind != ANSWER_VALUE || !broker_answer_read(answer->bytes, &taken) ||
-             taken.outcome != BROKER_DONE || (ask->read && !(front->rights.users.confirmed && judge_page(front, taken.added))))
+             taken.outcome != BROKER_DONE ||
+             (ask->read && !(front->rights.users.confirmed && judge_page(front, taken.added))))
         sweep->due_ns = front->now_ns + AGAIN_NS;
     else if (!ask->read)
         buffer_free(&sweep->verdicts);

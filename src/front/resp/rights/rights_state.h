@@ -7,10 +7,10 @@
 
 /* Commands are named by their ordinal on the connection, since one that stalls is looked at several times. */
 struct login {
-    char *name;                         /* NULL: "default" */
-    bool on_trial;                      /* the users were not confirmed when it gave the password of this hash */
-    bool carried;                       /* from an earlier process */
-    char *hash;                         /* see connection_password_hash; NULL: it has given no password */
+    char *name;    /* NULL: "default" */
+    bool on_trial; /* the users were not confirmed when it gave the password of this hash */
+    bool carried;  /* from an earlier process */
+    char *hash;    /* see connection_password_hash; NULL: it has given no password */
     struct proof proof;
     uint64_t spared; /* a digest of how its user logs in, since this connection itself has changed that; or 0 */
     uint64_t waiting_command, question; /* that command waits for the answer to that question, until then */
@@ -27,7 +27,8 @@ static inline struct login *login_of(const struct connection *connection)
 /* Is it waiting for the answer to a command that may change who logs in? */
 static inline bool connection_changes_logins(const struct connection *connection)
 {
-    return connection->errand != NULL && (rights_op_changes(connection->last_op) || connection->last_op == OP_CONFIG_SET);
+    return connection->errand != NULL &&
+           (rights_op_changes(connection->last_op) || connection->last_op == OP_CONFIG_SET);
 }
 
 /* rights_guard.c: what rights_etcd.h closes. False: `reply` has the error. */

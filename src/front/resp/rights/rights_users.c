@@ -230,7 +230,8 @@ static bool take_change(struct adoption *adoption, struct span name, struct span
         memmove(users->list + place, users->list + place + 1, (--users->count - place) * sizeof user);
         return true;
     }
-    if ((user_name_check(name) != NULL && !users_is_trace(name)) || record.size > USERS_VERSION_SIZE + USER_STORED_SIZE_MAX ||
+    if ((user_name_check(name) != NULL && !users_is_trace(name)) ||
+        record.size > USERS_VERSION_SIZE + USER_STORED_SIZE_MAX ||
         !array_reserve(adoption->front->heap, &users->list, &users->capacity, users->count + 1) ||
         (user = renew(adoption, old, name, span_from(record, USERS_VERSION_SIZE))) == NULL)
         return false;
