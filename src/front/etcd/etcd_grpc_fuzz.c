@@ -170,7 +170,8 @@ static void start_front(struct heap *heap)
                                        .count = 1,
                                        .confirmed = true};
     static const char record[] = "\0\0\0\0\0\0\0\0" USER_DEFAULT_TEXT; /* with its birth */
-    anybody = (struct known_user){.name = span_string(USER_DEFAULT), .text = span_string(record + USERS_VERSION_SIZE), .all = &users};
+    anybody = (struct known_user){
+        .name = span_string(USER_DEFAULT), .text = span_string(record + USERS_VERSION_SIZE), .all = &users};
     anybody.selectors = user_selectors(anybody.text);
     for (size_t i = 0; i < FRONT_OPTIONS_MAX; i++)
         values[i] = i == ETCD_OPTION_HISTORY ? "8" : kind->options[i].usual;

@@ -614,7 +614,8 @@ static int set_up(void **state)
     static struct known_user *known[] = {&anybody};
     static const struct users users = {.keeper.take_place = take_place, .list = known, .count = 1, .confirmed = true};
     static const char record[] = "\0\0\0\0\0\0\0\0" USER_DEFAULT_TEXT; /* with its birth */
-    anybody = (struct known_user){.name = span_string(USER_DEFAULT), .text = span_string(record + USERS_VERSION_SIZE), .all = &users};
+    anybody = (struct known_user){
+        .name = span_string(USER_DEFAULT), .text = span_string(record + USERS_VERSION_SIZE), .all = &users};
     anybody.selectors = user_selectors(anybody.text);
     for (size_t i = 0; i < FRONT_OPTIONS_MAX; i++)
         values[i] = kind->options[i].usual;
