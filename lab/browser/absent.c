@@ -7,6 +7,7 @@
 #include "service/kv/script/script_machine.h"
 #include "tools/cli.h"
 #include "tools/installed.h"
+#include "host/real/private.h"
 
 /* ---- DNS, which needs ldns ---- */
 
@@ -43,6 +44,13 @@ enum script_end script_machine_resume(struct script_job *job, struct buffer *pau
 {
     (void)paused;
     return script_machine_run(job);
+}
+
+/* ---- the modes of files, which a page does not have ---- */
+
+FILE *private_create(const char *path)
+{
+    return fopen(path, "w");
 }
 
 /* ---- protocols in C ---- */

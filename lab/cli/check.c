@@ -15,6 +15,7 @@
 #include "base/buffer.h"
 #include "base/heap_system.h"
 #include "base/time.h"
+#include "host/real/private.h"
 #include "lib/check/check.h"
 #include "lib/check/history/read_history.h"
 #include "lab/cli/check_input.h"
@@ -73,7 +74,7 @@ static bool file_load(const char *name, const struct read_options *options, stru
 static bool witness_write(const char *path, const struct record *record, const struct verdict *verdict)
 {
     char text[1024];
-    FILE *file = fopen(path, "w");
+    FILE *file = private_create(path);
     if (file == NULL) {
         fprintf(stderr, "lockstep check: %s cannot be written: %s\n", path, strerror(errno));
         return false;

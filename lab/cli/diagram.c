@@ -5,6 +5,7 @@
 
 #include "base/address_space.h"
 #include "base/heap_system.h"
+#include "host/real/private.h"
 #include "lab/cli/cli.h"
 #include "lab/cli/picture_options.h"
 #include "lab/cli/recordings.h"
@@ -99,7 +100,8 @@ static int draw(struct arguments *arguments, struct trace *trace)
 {
     if (pictures_wanted(&arguments->pictures))
         return pictures_draw("diagram", &arguments->pictures, trace);
-    if (!trace_finish(trace) || diagram_write_svg(trace, &arguments->pictures.diagram, stdout) != DIAGRAM_OK) {
+    if (!private_keep(fileno(stdout)) || !trace_finish(trace) ||
+        diagram_write_svg(trace, &arguments->pictures.diagram, stdout) != DIAGRAM_OK) {
         fputs("lockstep diagram: cannot write the diagram to the standard output\n", stderr);
         return CLI_FAILED;
     }

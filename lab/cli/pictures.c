@@ -9,6 +9,7 @@
 #include "base/address_space.h"
 #include "base/heap_system.h"
 #include "base/time.h"
+#include "host/real/private.h"
 #include "lab/cli/cli.h"
 #include "tools/words.h"
 #include "lab/trace/trace_shiviz.h"
@@ -80,7 +81,7 @@ static int no_memory(const char *who, const char *path)
 /* The file is made now, so that a long run does not end in an error that was there from the start. */
 static int try_file(const char *who, const char *path)
 {
-    FILE *out = path == NULL ? NULL : fopen(path, "w");
+    FILE *out = path == NULL ? NULL : private_create(path);
     if (path != NULL && (out == NULL || fclose(out) != 0))
         return cannot_write(who, path);
     return CLI_OK;
@@ -123,7 +124,7 @@ static int write_file(const char *who, const struct pictures *pictures, const st
 {
     if (path == NULL)
         return CLI_OK;
-    FILE *out = fopen(path, "w");
+    FILE *out = private_create(path);
     if (out == NULL)
         return cannot_write(who, path);
     int result = write_form(form, pictures, trace, out);
@@ -146,7 +147,7 @@ static int begin_text(const char *who, struct pictures *pictures)
     pictures->text = (struct trace_text){.heap = pictures->heap};
     if (pictures->trace_path == NULL || words_end_with(pictures->trace_path, ".jsonl"))
         return CLI_OK;
-    pictures->text.out = fopen(pictures->trace_path, "w");
+    pictures->text.out = private_create(pictures->trace_path);
     return pictures->text.out != NULL ? CLI_OK : cannot_write(who, pictures->trace_path);
 }
 

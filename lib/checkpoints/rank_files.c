@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "host/real/durable.h"
+#include "host/real/private.h"
 
 static int fail_and_close(int file)
 {
@@ -40,11 +41,10 @@ static int list_files(void *directory, void (*found)(void *context, const char *
 
 static int open_file(void *directory, const char *name, enum rank_open how, uint64_t *size)
 {
-    static const int flags[] = {[RANK_OPEN_READ] = O_RDONLY,
-                                [RANK_OPEN_EMPTY] = O_WRONLY | O_CREAT | O_TRUNC,
-                                [RANK_OPEN_LOCKED] = O_RDWR | O_CREAT};
+    int flags = O_CREAT | (how == RANK_OPEN_EMPTY ? O_WRONLY | O_TRUNC : O_RDWR);
     struct stat status;
-    int file = openat(*(int *)directory, name, flags[how] | O_CLOEXEC, 0600);
+    int file = how == RANK_OPEN_READ ? openat(*(int *)directory, name, O_RDONLY | O_CLOEXEC)
+                                     : private_open(*(int *)directory, name, flags);
     if (file < 0)
         return -errno;
     /* Some cluster file systems have no locks. That is no reason to refuse them. */

@@ -14,6 +14,7 @@
 #include "base/error.h"
 #include "host/real/disk_file.h"
 #include "host/real/durable.h"
+#include "host/real/private.h"
 #include "lib/host/station_host_internal.h"
 #include "host/real/thread.h"
 
@@ -134,7 +135,7 @@ static int write_file(void *handle, struct span bytes, bool anew)
         self->file = -1; /* first, or the child of a fork could close a number that has another use by then */
         if (old >= 0)
             close(old);
-        self->file = openat(self->directory, self->next_name, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+        self->file = private_open(self->directory, self->next_name, O_WRONLY | O_CREAT | O_TRUNC);
     }
     bool done = self->file >= 0 && write_all(self->file, bytes) &&
                 (!anew || (renameat(self->directory, self->next_name, self->directory, self->name) == 0 &&

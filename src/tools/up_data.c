@@ -15,6 +15,7 @@
 #include "host/real/disk_home.h"
 #include "host/real/durable.h"
 #include "host/real/mirror/side_files.h"
+#include "host/real/private.h"
 #include "host/real/stored_protocol.h"
 
 enum { PATH_SIZE = 4096, LOCK_TRIES = 25, LOCK_PAUSE_US = 10000 };
@@ -90,7 +91,7 @@ bool up_data_mark(const char *root, int nodes, enum up_root state)
     char path[PATH_SIZE], text[64];
     snprintf(path, sizeof path, "%s/cluster", root);
     snprintf(text, sizeof text, "nodes %d%s\n", nodes, endings[state]);
-    return durable_replace(path, span_string(text), 0666);
+    return durable_replace(path, span_string(text), PRIVATE_FILE_MODE);
 }
 
 bool up_data_is_unfinished(const char *root)
@@ -207,7 +208,7 @@ static bool refuse_other_protocol(const struct up_cluster *cluster, int nodes)
 
 bool up_data_prepare(struct up_cluster *cluster, bool fresh)
 {
-    if (mkdir(cluster->data, 0750) == 0 ? !durable_sync_name(cluster->data) : errno != EEXIST) {
+    if (mkdir(cluster->data, PRIVATE_FOLDER_MODE) == 0 ? !durable_sync_name(cluster->data) : errno != EEXIST) {
         fprintf(stderr, "lockstep up: cannot make the data directory %s: %s; choose another --data\n", cluster->data,
                 strerror(errno));
         return false;

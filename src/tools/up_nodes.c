@@ -215,7 +215,7 @@ bool up_node_start(struct up_cluster *cluster, struct up_node *node, char *why, 
 {
     char path[PATH_SIZE_MAX];
     log_path(cluster, node, path, sizeof path);
-    int log = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0640);
+    int log = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     if (log < 0) {
         snprintf(why, why_size, "cannot write %s: %s", path, strerror(errno));
         return false;

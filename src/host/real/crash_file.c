@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "host/real/process.h"
+#include "host/real/private.h"
 
 struct crash_page {
     uint64_t format;
@@ -156,7 +157,7 @@ static void *map_file(struct crash_file *file, const char *directory)
     char path[PATH_MAX];
     path_in(directory, path);
     file->created = access(path, F_OK) != 0;
-    int descriptor = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    int descriptor = private_open(AT_FDCWD, path, O_RDWR | O_CREAT);
     if (descriptor < 0)
         return MAP_FAILED;
     void *page = MAP_FAILED;

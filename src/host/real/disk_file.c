@@ -22,6 +22,7 @@
 #include "base/error.h"
 #include "host/real/clock.h"
 #include "host/real/durable.h"
+#include "host/real/private.h"
 
 enum {
     WRITE_BEHIND_SIZE = 32 * 1024,
@@ -74,9 +75,9 @@ bool disk_name_is_log(const char *name)
 /* Opens without the page cache where that can be. */
 static int open_direct(int directory, const char *name, int flags)
 {
-    int fd = openat(directory, name, flags | O_DIRECT, 0640);
+    int fd = private_open(directory, name, flags | O_DIRECT);
     if (fd < 0 && (errno == EINVAL || errno == ENOTSUP))
-        fd = openat(directory, name, flags, 0640);
+        fd = private_open(directory, name, flags);
     return fd;
 }
 
@@ -116,7 +117,7 @@ int disk_file_open(int directory, const char *name, bool create, bool *synced)
 {
     int flags = O_RDWR | O_CLOEXEC | (create ? O_CREAT : 0);
     *synced = disk_name_is_log(name);
-    int fd = *synced ? open_direct(directory, name, flags | O_DSYNC) : openat(directory, name, flags, 0640);
+    int fd = *synced ? open_direct(directory, name, flags | O_DSYNC) : private_open(directory, name, flags);
     if (fd < 0)
         return open_error();
     /* The door promises that a created file's name is durable when open returns; a temporary one is renamed later. */
@@ -212,7 +213,7 @@ static int allocate_begin(struct disk_job *job)
 {
     int flags = O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC;
     int fd = job->size % DISK_ALIGNMENT == 0 ? open_direct(job->directory, job->name, flags)
-                                             : openat(job->directory, job->name, flags, 0640);
+                                             : private_open(job->directory, job->name, flags);
     if (fd < 0)
         return open_error();
     write_in_place(fd);

@@ -24,6 +24,7 @@
 #include "base/error.h"
 #include "host/real/disk_file.h"
 #include "host/real/durable.h"
+#include "host/real/private.h"
 
 #define GIVE_IT "give it to this user, with all its files, or choose another --data"
 #define ALLOW_IT                                                                                                       \
@@ -61,7 +62,7 @@ static void system_name(int directory, char out[SYSTEM_SIZE])
  * were lost in a power failure, all that the node has acknowledged would be lost with it. */
 static int open_directory(struct disk_home *home, const char *path)
 {
-    bool good = durable_make_directory(path, 0750) &&
+    bool good = durable_make_directory(path, PRIVATE_FOLDER_MODE) &&
                 (home->directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) >= 0 &&
                 (faccessat(home->directory, "identity", F_OK, 0) == 0 || durable_sync_parents(home->directory));
     return good ? OK : disk_error_from_errno(errno);
@@ -110,7 +111,7 @@ static void write_owner(int lock)
 
 static int lock_directory(struct disk_home *home, const char *path, char *why, size_t why_size)
 {
-    home->lock = openat(home->directory, DISK_LOCK_NAME, O_RDWR | O_CREAT | O_CLOEXEC, 0640);
+    home->lock = private_open(home->directory, DISK_LOCK_NAME, O_RDWR | O_CREAT);
     if (home->lock < 0) {
         bool full = disk_error_from_errno(errno) == ERROR_NO_SPACE;
         snprintf(why, why_size, "cannot write in data directory %s: %s; %s", path, strerror(errno),

@@ -12,7 +12,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { PARENT_MODE = 0750, WRITE_BEHIND_STEP = 2 << 20 };
+#include "host/real/private.h"
+
+enum { WRITE_BEHIND_STEP = 2 << 20 };
 
 static bool copy_path(char out[PATH_MAX], const char *path, const char *ending)
 {
@@ -91,7 +93,7 @@ bool durable_make_directory(const char *path, mode_t mode)
         if (slash[strspn(slash, "/")] == '\0')
             break;
         *slash = '\0';
-        if (!make_one(part, PARENT_MODE))
+        if (!make_one(part, PRIVATE_FOLDER_MODE))
             return false;
         *slash = '/';
     }
@@ -112,11 +114,9 @@ static bool write_all(int fd, struct span rest)
 }
 
 /* Closes the file. Some file systems report a failed write only then. */
-static bool fill(int fd, const char *replaced, struct span bytes)
+static bool fill(int fd, struct span bytes)
 {
-    struct stat old;
-    bool done = (stat(replaced, &old) != 0 || fchmod(fd, old.st_mode & 07777) == 0) && write_all(fd, bytes) &&
-                fsync(fd) == 0;
+    bool done = write_all(fd, bytes) && fsync(fd) == 0;
     return done ? close(fd) == 0 : close_after(fd, false);
 }
 
@@ -129,7 +129,7 @@ bool durable_replace(const char *path, struct span bytes, mode_t mode)
     int fd = open(beside, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
     if (fd < 0)
         return false;
-    if (fill(fd, target, bytes) && rename(beside, target) == 0)
+    if (fill(fd, bytes) && rename(beside, target) == 0)
         return durable_sync_name(target);
     int error = errno;
     (void)unlink(beside);

@@ -21,7 +21,7 @@ bool durable_sync_parents(int directory);
 bool durable_make_directory(const char *path, mode_t mode);
 
 /* Replaces or creates a file, so that a crash leaves either the old contents or the new ones. A symbolic link is
- * followed. An existing file keeps its permissions, and a new one gets `mode`. */
+ * followed. The file gets `mode`, whichever the old one had. */
 bool durable_replace(const char *path, struct span bytes, mode_t mode);
 
 /* As sync_file_range, but it is no failure when the system or the file does not support that. */

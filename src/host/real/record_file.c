@@ -13,6 +13,7 @@
 #include "base/error.h"
 #include "base/heap_system.h"
 #include "base/time.h"
+#include "host/real/private.h"
 
 enum { KEPT_BYTES = 1 << 20 }; /* of the buffer, once it is written */
 
@@ -27,7 +28,7 @@ int record_file_open(struct record_file *record, const char *directory, struct n
                      const char *build, char *why, size_t why_size)
 {
     *record = (struct record_file){.file = -1};
-    if (mkdir(directory, 0750) != 0 && errno != EEXIST) {
+    if (mkdir(directory, PRIVATE_FOLDER_MODE) != 0 && errno != EEXIST) {
         int error = errno;
         snprintf(why, why_size, "the directory for recordings %s cannot be made: %s", directory, strerror(error));
         return failure(error);
@@ -38,7 +39,7 @@ int record_file_open(struct record_file *record, const char *directory, struct n
         snprintf(why, why_size, "the name of the directory for recordings is longer than 450 bytes");
         return ERROR_INVALID;
     }
-    record->file = open(record->path, O_WRONLY | O_CREAT | O_EXCL | O_APPEND | O_CLOEXEC, 0640);
+    record->file = private_open(AT_FDCWD, record->path, O_WRONLY | O_CREAT | O_EXCL | O_APPEND);
     if (record->file < 0) {
         int error = errno;
         snprintf(why, why_size, "the recording %s cannot be made: %s", record->path, strerror(error));

@@ -14,6 +14,7 @@
 
 #include "base/escape.h"
 #include "contract/text.h"
+#include "host/real/private.h"
 
 /* A pipe that is ready takes LINE_SIZE_MAX bytes whole and without waiting. JSON at most doubles an escaped text. */
 enum { SENTENCE_SIZE_MAX = 1024, ESCAPED_SIZE_MAX = 1536, FIELD_SIZE_MAX = 300, LINE_SIZE_MAX = 4096 };
@@ -126,9 +127,10 @@ static void write_line(const struct report *report, int file, uint64_t *dropped,
         ++*dropped;
 }
 
+/* A log holds no values, so one that exists keeps the readers that the operator has given it. */
 static int open_file(const char *path)
 {
-    return open(path, O_WRONLY | O_APPEND | O_CREAT | O_NONBLOCK | O_NOCTTY | O_CLOEXEC, 0640);
+    return open(path, O_WRONLY | O_APPEND | O_CREAT | O_NONBLOCK | O_NOCTTY | O_CLOEXEC, PRIVATE_FILE_MODE);
 }
 
 static void write_file(struct report *report, const struct line *line)

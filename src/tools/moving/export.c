@@ -97,9 +97,6 @@ static void open_draft(struct exporting *exporting)
     for (const int *number = (const int[]){SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGPIPE, 0}; *number != 0; number++)
         if (signal(*number, end_by_signal) == SIG_IGN) /* as under nohup */
             signal(*number, SIG_IGN);
-    mode_t mask = umask(0);
-    umask(mask);
-    (void)fchmod(descriptor, 0666 & ~mask);
     exporting->file = fdopen(descriptor, "w");
     require_written(exporting, exporting->file != NULL);
 }

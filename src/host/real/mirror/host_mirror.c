@@ -25,6 +25,7 @@
 #include "host/real/durable.h"
 #include "host/real/host_internal.h"
 #include "host/real/mirror/side_files.h"
+#include "host/real/private.h"
 #include "node/node_scrub.h"
 #include "storage/mirror/mirror.h"
 
@@ -467,7 +468,7 @@ static int open_sides(struct host_mirror *pair, char *why, size_t why_size)
             return ERROR_INVALID;
         }
         if (side->inode == 0)
-            (void)durable_make_directory(side->path, 0750); /* to see its file system; opening tells what is wrong */
+            (void)durable_make_directory(side->path, PRIVATE_FOLDER_MODE); /* to see its file system */
         int status = side_open(side, why, why_size);
         if (status == OK || (status != ERROR_BUSY && side_has_note(other_of(side)->path)))
             continue;

@@ -17,6 +17,7 @@
 #include "base/heap.h"
 #include "tools/backup/pieces/pieces.h"
 #include "host/real/durable.h"
+#include "host/real/private.h"
 
 enum {
     PATIENCE_S = 5,                  /* less than the nodes keep their logs for a backup that does not ask */
@@ -82,7 +83,7 @@ static ssize_t perform(const struct call *call)
 {
     switch (call->kind) {
     case CALL_OPEN:
-        return open(call->in, call->flags | O_CLOEXEC, 0600);
+        return open(call->in, call->flags | O_CLOEXEC, PRIVATE_FILE_MODE);
     case CALL_CLOSE:
         return close(call->file);
     case CALL_STAT:
@@ -97,8 +98,8 @@ static ssize_t perform(const struct call *call)
         return syscall(SYS_getdents64, call->file, call->out, call->out_size);
     case CALL_READ:
         return pread(call->file, call->out, call->out_size, (off_t)call->offset);
-    case CALL_WRITE:
-        return pwrite(call->file, call->in, call->in_size, (off_t)call->offset);
+    case CALL_WRITE: /* when it was opened, the file was not yet known to be a piece */
+        return private_keep(call->file) ? pwrite(call->file, call->in, call->in_size, (off_t)call->offset) : -1;
     case CALL_CUT:
         return ftruncate(call->file, (off_t)call->offset);
     case CALL_WRITE_OUT:
