@@ -6,6 +6,7 @@
  * - One whole manifest on any disk proves that every rank had its part. It is the durable decision.
  * - A checkpoint with only tentative manifests was never reported as whole, and is discarded.
  * - Losing m directories at any moment leaves a checkpoint at least as new as the last that was reported as whole.
+ * - Blocks without any manifest are overwritten only if their rank has marked them as unfinished.
  *
  * The functions here are collective, and return the same on all ranks. */
 #ifndef LOCKSTEP_HOST_REAL_CHECKPOINTS_RANK_SET_H
@@ -33,7 +34,7 @@ bool rank_set_divide(struct rank_set *set, uint32_t parity, uint64_t machine, ui
                      struct rank_trouble *trouble);
 
 /* Reads the newest checkpoint that can be restored into the image, repairs it on disk, and makes it the base. It is no
- * trouble if there never was a whole one. */
+ * trouble if there never was a whole one. It is if there are blocks of one, and no manifest. */
 bool rank_set_find(struct rank_set *set, struct rank_trouble *trouble);
 
 /* Writes the image as the next checkpoint. A rank that has trouble already makes it fail for all. */

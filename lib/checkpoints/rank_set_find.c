@@ -352,18 +352,14 @@ static void restore_newest(struct rank_set *set, struct rank_trouble *trouble)
     }
 }
 
-/* The lowest rank that has any blocks speaks for all. */
-static void warn_of_bare_blocks(struct rank_set *set)
+static void refuse_bare_blocks(const struct rank_store *store, struct rank_trouble *trouble)
 {
-    char sentence[LOCKSTEP_WHY_SIZE];
-    uint64_t mine = set->store.ranks - set->store.rank;
-    if (rank_link_max(&set->link, set->store.slot_count > 0 ? mine : 0) != mine)
-        return;
-    snprintf(sentence, sizeof sentence,
-             "%.200s/%s.%u.blocks holds data, but no rank has a .whole file, so the program starts from the beginning; "
-             "its first checkpoint was interrupted, or those files were left behind",
-             set->store.path, set->store.name, set->store.rank);
-    set->log(set->log_context, LOCKSTEP_LOG_WARNING, sentence);
+    if (store->slot_count > 0 && !store->unfinished)
+        rank_fail(
+            trouble, LOCKSTEP_ERROR_CORRUPT,
+            "%.200s/%s.%u.blocks holds data, but no rank has a .whole file. Bring those files back, or remove all "
+            "of %s.* on every rank to start from the beginning",
+            store->path, store->name, store->rank, store->name);
 }
 
 bool rank_set_find(struct rank_set *set, struct rank_trouble *trouble)
@@ -383,7 +379,11 @@ bool rank_set_find(struct rank_set *set, struct rank_trouble *trouble)
     if (!rank_link_agree(&set->link, trouble))
         return false;
     if (set->base == NULL)
-        warn_of_bare_blocks(set);
+        refuse_bare_blocks(store, trouble);
+    else
+        rank_store_mark(store, false, trouble);
+    if (!rank_link_agree(&set->link, trouble))
+        return false;
     /* Rejected checkpoints stay until there is a new one, in case that their missing files turn up. */
     uint64_t restored = set->base != NULL ? set->base->manifest.number : 0;
     for (struct rank_entry *entry = store->entries; entry != NULL; entry = entry->next)

@@ -433,8 +433,7 @@ static void any_damaged_byte_of_a_manifest_leads_to_the_checkpoint_before(void *
     disk_find(&disks[0], ".blocks")->now.size = BLOCK;
     assert_refused(LOCKSTEP_ERROR_CORRUPT, "checkpoint 3 cannot be restored: disk0/job.0.blocks is damaged");
     disk_find(&disks[0], "job.0.3.")->name[0] = disk_find(&disks[0], "job.0.1.")->name[0] = '\0';
-    assert_int_equal(run_well(0), 0);
-    assert_says(outcomes[0].logged, "disk0/job.0.blocks holds data, but no rank has a .whole file");
+    assert_refused(LOCKSTEP_ERROR_CORRUPT, "disk0/job.0.blocks holds data, but no rank has a .whole file");
 }
 
 /* Checkpoint 3 is beyond repair, 2 is restored, and 1 is surplus. Whichever step of the next one fails, 2 stays. */
@@ -458,16 +457,22 @@ static void a_failure_after_dropping_the_surplus_spares_the_only_good_checkpoint
     }
 }
 
-static void blocks_without_manifests_are_reported_by_the_first_rank_that_has_any(void **state)
+static void blocks_without_manifests_are_kept_until_those_are_back(void **state)
 {
     (void)state;
     begin((struct job){.count = 3, .parity = 1});
     run_well(1);
     lose(0);
-    disk_find(&disks[1], ".whole")->name[0] = disk_find(&disks[2], ".whole")->name[0] = '\0';
-    assert_int_equal(run_well(0), 0);
-    assert_says(outcomes[1].logged, "disk1/job.1.blocks holds data, but no rank has a .whole file");
-    assert_string_equal(outcomes[2].logged, "");
+    static struct test_file away[2];
+    struct test_file *manifests[] = {disk_find(&disks[1], ".whole"), disk_find(&disks[2], ".whole")};
+    for (int i = 0; i < 2; i++) {
+        away[i] = *manifests[i];
+        memset(manifests[i], 0, sizeof *manifests[i]);
+    }
+    assert_refused(LOCKSTEP_ERROR_CORRUPT, "disk1/job.1.blocks holds data, but no rank has a .whole file");
+    for (int i = 0; i < 2; i++)
+        *manifests[i] = away[i];
+    assert_int_equal(run_well(0), 1);
 }
 
 /* Only rank 0 has made checkpoint 2 whole. While its disk is away, the others write another checkpoint 2. */
@@ -554,7 +559,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(rot_on_every_disk_is_repaired_stripe_by_stripe),
         cmocka_unit_test(any_damaged_byte_of_a_manifest_leads_to_the_checkpoint_before),
         cmocka_unit_test(a_failure_after_dropping_the_surplus_spares_the_only_good_checkpoint),
-        cmocka_unit_test(blocks_without_manifests_are_reported_by_the_first_rank_that_has_any),
+        cmocka_unit_test(blocks_without_manifests_are_kept_until_those_are_back),
         cmocka_unit_test(a_disk_that_was_away_does_not_mix_two_checkpoints_of_one_number),
         cmocka_unit_test(foreign_files_are_refused_by_name),
         cmocka_unit_test(the_files_have_the_bytes_of_version_1),

@@ -142,6 +142,8 @@ static struct rank_entry *write_tentative(struct rank_set *set, struct rank_trou
     writing.plan = rank_allocate(trouble, 1, sizeof *writing.plan);
     struct rank_entry *entry = rank_allocate(trouble, 1, sizeof *entry);
     rank_store_begin(&set->store, trouble);
+    if (set->base == NULL)
+        rank_store_mark(&set->store, true, trouble);
     if (rank_link_agree(&set->link, trouble) && entry != NULL && manifest.blocks != NULL) {
         write_data(&writing);
         if (set->group.parity > 0)
@@ -211,7 +213,7 @@ bool rank_set_write(struct rank_set *set, struct rank_trouble *trouble)
     /* The checkpoint is whole even if an older one stays. The next one tries again to drop it. */
     struct rank_trouble dropping = {0};
     doom_old_ones(set);
-    if (!rank_store_drop(&set->store, &dropping))
+    if (!rank_store_mark(&set->store, false, &dropping) || !rank_store_drop(&set->store, &dropping))
         set->log(set->log_context, LOCKSTEP_LOG_WARNING, dropping.why);
     return true;
 }

@@ -22,6 +22,12 @@ static const char *blocks_name(const struct rank_store *store, char out[RANK_FIL
     return out;
 }
 
+static const char *mark_name(const struct rank_store *store, char out[RANK_FILE_NAME_SIZE])
+{
+    snprintf(out, RANK_FILE_NAME_SIZE, "%s.%u.unfinished", store->name, store->rank);
+    return out;
+}
+
 static void manifest_name(const char *name, uint32_t rank, const struct rank_manifest *manifest, bool whole,
                           char out[RANK_FILE_NAME_SIZE])
 {
@@ -72,6 +78,7 @@ static void note_file(void *context, const char *name)
     char again[RANK_FILE_NAME_SIZE], *end;
     if (strncmp(name, store->name, prefix) != 0 || name[prefix] != '.')
         return;
+    store->unfinished |= strcmp(name, mark_name(store, again)) == 0;
     struct rank_entry found = {0};
     uint32_t rank = (uint32_t)strtoul(name + prefix + 1, &end, 10);
     found.manifest.number = *end == '.' ? strtoull(end + 1, &end, 10) : 0;
@@ -173,6 +180,26 @@ void rank_store_close(struct rank_store *store)
     if (store->blocks >= 0)
         store->files->close(store->directory, store->blocks);
     free(store->taken);
+}
+
+bool rank_store_mark(struct rank_store *store, bool unfinished, struct rank_trouble *trouble)
+{
+    char name[RANK_FILE_NAME_SIZE];
+    uint64_t size;
+    if (!unfinished && !store->unfinished)
+        return true;
+    store->unfinished = true; /* after a failure the file may be there */
+    mark_name(store, name);
+    int result = unfinished ? store->files->open(store->directory, name, RANK_OPEN_EMPTY, &size)
+                            : store->files->remove(store->directory, name);
+    if (result < 0 && (unfinished || result != -ENOENT))
+        return fail_at(store, trouble, unfinished ? "write" : "remove", name, result);
+    if (unfinished)
+        store->files->close(store->directory, result);
+    if (!sync_names(store, trouble))
+        return false;
+    store->unfinished = unfinished;
+    return true;
 }
 
 /* ---- blocks ---- */

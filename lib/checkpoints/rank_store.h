@@ -1,6 +1,7 @@
 /* One rank's checkpoints on its disk.
  *
  *     NAME.RANK.blocks                   slots of one block each, with no format of their own
+ *     NAME.RANK.unfinished               empty; the blocks are those of a first checkpoint that is not whole yet
  *     NAME.RANK.NUMBER.ID.tentative      a manifest, whose blocks are durable
  *     NAME.RANK.NUMBER.ID.whole          the same, renamed after every rank has written its own
  *
@@ -33,6 +34,7 @@ struct rank_store {
 
     int blocks; /* the open file, or -1 */
     uint64_t slot_count;
+    bool unfinished; /* it has that file */
     struct rank_entry *entries;
     char stranger[RANK_FILE_NAME_SIZE]; /* a whole manifest of another rank, or "" */
     uint8_t *taken;                     /* for each of the first taken_count slots */
@@ -46,6 +48,9 @@ void rank_store_close(struct rank_store *store);
 
 void rank_store_file_name(const struct rank_store *store, const struct rank_entry *entry,
                           char out[RANK_FILE_NAME_SIZE]);
+
+/* Durably makes or removes the file NAME.RANK.unfinished. */
+bool rank_store_mark(struct rank_store *store, bool unfinished, struct rank_trouble *trouble);
 
 /* Reads a block. 0; -EBADMSG if it does not have its hash; or another negative errno. */
 int rank_store_read(struct rank_store *store, const struct rank_block *block, uint8_t *out);
