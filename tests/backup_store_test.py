@@ -274,6 +274,35 @@ def lost_lookups(site):
     assert len({name.split("/")[0] for name in manifests(double)}) == 1, "a new file was begun"
 
 
+def unrouted_requests(site):
+    """A proxy answers some listings with 404. That ends neither a backup nor its follower."""
+    port, double, save = begin(site)
+    succeeds(*save)
+    time.sleep(1.1)
+    ask(port, "SET", "number", 1)
+    succeeds(*save, "--new-file-every", "1s")
+    newest = manifests(double)[-1].split("/")[0]
+
+    def fail_listings(prefix, count):
+        """Returns the fates that are still to come."""
+        fates = ["unrouted", "served"] * count
+        double.fate = lambda *request: fates.pop(0) if request == ("LIST", prefix) and fates else "served"
+        return fates
+
+    for prefix in "", newest + "/", newest + "/000000/":
+        fail_listings(prefix, 3)
+        assert restored_value(double.remote, "number") == 1, prefix
+    follower = site.start(*save, "--follow")
+    until("it follows", lambda: follower.said("following"), LONG_S)
+    left = fail_listings("", 2)
+    until("its listings have failed", lambda: ask(port, "INCR", "other") and not left, LONG_S)
+    ask(port, "SET", "number", 2)
+    follower.process.terminate()
+    assert follower.process.wait(LONG_S) == 0, pathlib.Path(follower.log).read_text()
+    assert restored_value(double.remote, "number") == 2
+    assert "does not exist" in fails("backup", "check", as_directory(site, double.objects) + "/nowhere")
+
+
 def hashed(content):
     return content + hashlib.blake2b(content, digest_size=32).digest()
 
@@ -431,7 +460,7 @@ def make_stored(folder):
 
 
 TESTS = [outage, mishaps, late_objects, rotating_follower, two_savers, unread_file, stored_format, temporary_files,
-         long_history, lost_lookups, dropped_folders]
+         long_history, lost_lookups, unrouted_requests, dropped_folders]
 
 if __name__ == "__main__":
     isolate()

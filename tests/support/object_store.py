@@ -74,6 +74,7 @@ class Double(http.server.ThreadingHTTPServer):
 
     served    as it should be
     lost      it fails, and has no effect
+    unrouted  it gets the 404 of a proxy without a backend, and has no effect
     forgotten it succeeds, and has no effect
     unsure    it fails, and takes effect
     late      it fails, and takes effect when `land` is called
@@ -168,7 +169,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
             if method in ("PUT", "DELETE") and fate in ("late", "repeated"):
                 double.delayed.append((key, content))
             found = double.objects.get(key) if key else double.listing(prefix, query.get("delimiter", ""))
-        if fate not in ("served", "forgotten", "repeated"):
+        if fate == "unrouted":
+            self.answer(404, b"no such route\n")
+        elif fate not in ("served", "forgotten", "repeated"):
             # With this status rclone does not repeat the request by itself, so lockstep has to.
             self.answer(418, b"<Error><Code>Mishap</Code><Message>the request has failed</Message></Error>")
         elif method in ("PUT", "DELETE"):

@@ -13,6 +13,7 @@
 enum { WORDS_MAX = 24, WHY_SIZE = 700, POLL_MS = 5, WARN_S = 60, PAUSE_MS_MIN = 100, PAUSE_MS_MAX = 5000 };
 /* How long a run may show no progress: at first a third of the patience, within the first two, and then ever longer. */
 enum { SILENCE_S_MIN = 5, SILENCE_S = 20, SILENCE_S_MAX = 600 };
+enum { ROOT_TRIES = 5 }; /* before a mistyped bucket is reported, which takes 1.5 s */
 enum { STATUS_NO_FOLDER = 3, STATUS_NO_OBJECT, STATUS_HUNG = -1 }; /* the first two are rclone's */
 
 struct request {
@@ -22,6 +23,7 @@ struct request {
     struct span input;
     const char *directory; /* the target of a copy */
     bool may_miss;         /* the path need not exist */
+    bool checks_missing;   /* and a wrong belief in that would do harm */
     bool may_fail;
 };
 
@@ -130,6 +132,7 @@ static int run(struct rclone *rclone, const struct request *request, struct trie
     }
     if (status != 0)
         (void)has_progressed(request, &child, tries);
+    rclone->has_answered |= status == 0;
     child_end(&child, &rclone->answer, errors);
     moving_append(&rclone->answer, span_of("", 1));
     rclone->answer.size--;
@@ -199,6 +202,8 @@ static void explain(const struct rclone *rclone, const struct request *request, 
         tries->advice = NULL;
         if (tries->silence_ns < SILENCE_S_MAX * NS_PER_S / 2)
             tries->silence_ns *= 2; /* the link may be slow */
+    } else if (status == STATUS_NO_FOLDER && request->checks_missing) {
+        snprintf(tries->why, WHY_SIZE, "the store answers that it does not exist");
     } else if (status > 128 || tries->why[0] == '\0') {
         snprintf(tries->why, WHY_SIZE, "rclone has ended with status %d", status);
     }
@@ -239,13 +244,49 @@ static bool may_repeat(struct rclone *rclone, const struct request *request, str
     return repeats;
 }
 
+static bool has_line(const char *lines, const char *name)
+{
+    size_t length = strlen(name);
+    for (const char *at = lines; (at = strstr(at, name)) != NULL; at++)
+        if ((at == lines || at[-1] == '\n') && at[length] == '/')
+            return true;
+    return false;
+}
+
+/* Looks for each part of the path in the folder above it. False also if a listing fails. */
+static bool is_unlisted(struct rclone *rclone, const char *path, const struct tries *tries)
+{
+    char above[PATH_MAX], name[PATH_MAX];
+    struct buffer errors = {0};
+    bool unlisted = false;
+    for (size_t at = 0; !unlisted && at < strlen(path); at += strlen(name) + 1) {
+        struct tries own = *tries;
+        snprintf(above, sizeof above, "%.*s", (int)(at > 0 ? at - 1 : 0), path);
+        snprintf(name, sizeof name, "%.*s", (int)strcspn(path + at, "/"), path + at);
+        if (run(rclone, &(struct request){"list", above, {"lsf", "--dirs-only"}, .may_miss = true}, &own, &errors) != 0)
+            break;
+        unlisted = !has_line((const char *)rclone->answer.data, name);
+    }
+    buffer_free(&errors);
+    return unlisted;
+}
+
+static bool is_missing(struct rclone *rclone, const struct request *request, int status, const struct tries *tries)
+{
+    if (!request->may_miss || (status != STATUS_NO_FOLDER && status != STATUS_NO_OBJECT))
+        return false;
+    if (!request->checks_missing)
+        return true;
+    return (!rclone->has_answered && tries->failures + 1 >= ROOT_TRIES) || is_unlisted(rclone, request->path, tries);
+}
+
 /* False: the path does not exist, or the request was given up. */
 static bool ask_until_answered(struct rclone *rclone, const struct request *request, struct tries *tries)
 {
     struct buffer errors = {0};
     int status;
     while ((status = run(rclone, request, tries, &errors)) != 0) {
-        if (request->may_miss && (status == STATUS_NO_FOLDER || status == STATUS_NO_OBJECT))
+        if (is_missing(rclone, request, status, tries))
             break;
         explain(rclone, request, status, &errors, tries);
         if (!may_repeat(rclone, request, tries))
@@ -275,7 +316,8 @@ static bool ask(struct rclone *rclone, const struct request *request)
 char *rclone_list(struct rclone *rclone, const char *folder, enum rclone_entries entries)
 {
     static const char *const options[] = {[RCLONE_FOLDERS] = "--dirs-only", [RCLONE_OBJECTS] = "--files-only"};
-    const struct request request = {"list", folder, {"lsf", options[entries]}, .may_miss = true};
+    const struct request request = {
+        "list", folder, {"lsf", options[entries]}, .may_miss = true, .checks_missing = true};
     return ask(rclone, &request) ? (char *)rclone->answer.data : NULL;
 }
 
@@ -309,6 +351,7 @@ struct span rclone_get(struct rclone *rclone, const char *path, size_t size_max)
     request.words[2] = "--max-depth=1";
     request.words[3] = "--include";
     request.words[4] = name;
+    request.checks_missing = true;
     bool found = ask(rclone, &request);
     buffer_free(&folder);
     return found ? buffer_span(&rclone->answer) : (struct span){0};
@@ -338,7 +381,8 @@ void rclone_fetch(struct rclone *rclone, const char *folder, const char *pattern
                                         {"copy", "--include", pattern, "--max-depth=2", "--transfers=16", "--size-only",
                                          "--ignore-checksum", "--use-server-modtime"},
                                         .directory = directory,
-                                        .may_miss = true});
+                                        .may_miss = true,
+                                        .checks_missing = true});
 }
 
 /* Old versions of rclone delete as many at once as they transfer, and new ones as many as they check. */

@@ -2,7 +2,10 @@
  * configured by its own file and environment. It ends with this process, and Ctrl-C does not reach it.
  *
  * A request that fails or hangs is repeated as `waiting` says, so it must be safe to repeat. A failure that waiting
- * cannot mend, such as wrong credentials, ends the process at once, unless the waiting is endless. */
+ * cannot mend, such as wrong credentials, ends the process at once, unless the waiting is endless.
+ *
+ * rclone takes any 404 for a missing folder, also that of a proxy without a backend. So a folder counts as missing only
+ * if a listing of the one above succeeds and lacks it. Otherwise that answer is a failure like any other. */
 #ifndef LOCKSTEP_CLI_BACKUP_STORE_RCLONE_H
 #define LOCKSTEP_CLI_BACKUP_STORE_RCLONE_H
 
@@ -13,6 +16,7 @@ struct rclone {
     struct store_address address;
     const struct medium_waiting *waiting;
     int64_t meanwhile_ns; /* when that was last called */
+    bool has_answered;    /* so its bucket or directory exists */
     struct buffer answer; /* of the last request, with a zero behind it */
 };
 
@@ -20,7 +24,8 @@ struct rclone {
 
 enum rclone_entries { RCLONE_ALL, RCLONE_FOLDERS, RCLONE_OBJECTS };
 /* The names in a folder, one to a line, and those of folders with a slash. They last until the next request, and may be
- * changed. NULL: there is no such folder; a store without folders gives no names instead. */
+ * changed. NULL: there is no such folder; a store without folders gives no names instead. The store's own
+ * folder is missing only if it has never answered, and several tries have said so. */
 char *rclone_list(struct rclone *rclone, const char *folder, enum rclone_entries entries);
 /* The first `size_max` bytes of an object in a folder, until the next request; none if there is no such object. */
 struct span rclone_get(struct rclone *rclone, const char *path, size_t size_max);

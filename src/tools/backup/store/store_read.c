@@ -174,16 +174,27 @@ static void note_flaw(struct backup_reader *reader, const struct chain_entry *en
              name.text);
 }
 
+/* A copy succeeds with whatever its listings have shown, so an earlier listing must not have shown more. */
+static void require_fetched(const struct fetched *fetched, uint32_t last, const struct file_ends *ends)
+{
+    if (ends->has_manifest &&
+        (last == CHAIN_NONE || object_order(fetched->entries[last].object.self.id, ends->manifest) < 0))
+        moving_fail("the store has listed the object %s of %s, and then has not given it; try again",
+                    object_name_of(ends->manifest).text, fetched->name);
+}
+
 void store_read(struct backup_reader *out, const struct backup_paths *paths, const struct secret *secret)
 {
     struct fetched fetched = {.name = paths->list[0]};
     (void)store_require_form(paths, &(struct backup_form){.secret = secret}); /* a wrong one need not wait for all */
+    const struct file_ends ends = store_find_ends(store_of(paths), store_folder_of(paths));
     landing_begin(&fetched.landing);
     rclone_fetch(&store_of(paths)->rclone, store_folder_of(paths), OBJECT_PATTERN, fetched.landing.path);
     landing_each(fetched.landing.path, note_object, &fetched);
     if (fetched.count == 0)
         moving_warn("%s does not exist, or has no objects", fetched.name);
     uint32_t last = chain_find(fetched.entries, fetched.count);
+    require_fetched(&fetched, last, &ends);
     int spool = spool_chosen(&fetched);
     landing_end(&fetched.landing);
     backup_read_pieces(out, pieces_open(paths, O_RDONLY, spool), secret);
