@@ -187,13 +187,27 @@ class AppendOnly(WithServers):
     def test_a_dump_is_not_passed_over_silently(self):
         self.begin(None)
         self.theirs.lines(["SET a 1", "CONFIG SET appendonly no", "INCR a", "SAVE"])
-        for path in (*self.parts.iterdir(), self.parts.with_name("dump.rdb")):
-            os.utime(path, (4e9, 4e9))
-        self.ends(self.start("import", self.folder), saying="copied without their timestamps")
+        dump = self.parts.with_name("dump.rdb")
+        self.ends(self.start("import", dump))
+        for copied in dump.stat().st_mtime + 10, 4e9:
+            for order, path in enumerate((dump, *sorted(self.parts.iterdir()))):
+                os.utime(path, (copied + order / 10,) * 2)
+            self.ends(self.start("import", self.folder, "--replace"), 1, "do not show which files are outdated")
+        self.ends(self.start("import", next(self.parts.glob("*.base.rdb")), "--replace"), 1, "lacks the writes")
         shutil.rmtree(self.parts)
         self.parts.with_name("appendonly.aof").touch()
         self.ends(self.start("import", self.folder, "--replace"), 1, "appendonly.aof is empty")
-        self.assertEqual(self.ours("GET a"), b"1")
+        self.assertEqual(self.ours("GET a"), b"2")
+
+    def test_append_only_files_that_went_on_after_a_dump(self):
+        self.begin(None)
+        self.theirs.lines(["SET a 1", "SAVE", "INCR a"])
+        self.redis.end()
+        saved = self.parts.with_name("dump.rdb").stat().st_mtime
+        os.utime(next(self.parts.glob("*.base.rdb")), (saved - 0.1,) * 2)
+        os.utime(self.last(), (saved + 0.1,) * 2)
+        self.ends(self.start("import", self.folder), saying="the append-only files are newer")
+        self.assertEqual(self.ours("GET a"), b"2")
 
     def write_commands(self, *commands):
         self.file.write_bytes(b"".join(b"".join(self.ours.connection_pool.make_connection().pack_command(*command))

@@ -1,4 +1,5 @@
 /* From a path to the files that Redis would load (redis_files.h). */
+#define _GNU_SOURCE /* statx */
 #include "tools/moving/redis_files.h"
 
 #include <dirent.h>
@@ -10,9 +11,12 @@
 #include <unistd.h>
 
 #include "base/array.h"
+#include "base/time.h"
 #include "tools/moving/aof.h"
 #include "tools/moving/rdb_file.h"
 #include "tools/words.h"
+
+enum { SAVING_S = 60, QUICK_SAVING_S = 2 };
 
 static char *joined(const char *directory, const char *name)
 {
@@ -42,7 +46,9 @@ static struct redis_file opened(const char *path)
     if (descriptor < 0 || fstat(descriptor, &about) != 0)
         moving_fail("cannot open %s: %s", path, strerror(errno));
     const char *name = piped ? "the input" : path;
-    return (struct redis_file){name, moving_map(name, descriptor), about.st_mtime};
+    int64_t changed_s = about.st_mtime < INT64_MAX / NS_PER_S ? about.st_mtime : INT64_MAX / NS_PER_S - 1;
+    return (struct redis_file){name, moving_map(name, descriptor),
+                               changed_s > 0 ? changed_s * NS_PER_S + about.st_mtim.tv_nsec : 0};
 }
 
 static void add(struct redis_files *files, struct redis_file file)
@@ -122,36 +128,63 @@ static const char *as_aof_directory(const char *path)
     return manifest;
 }
 
-static void add_append_only(struct redis_files *files, const char *directory)
+/* Returns the path that stands for those files, or NULL. */
+static const char *add_append_only(struct redis_files *files, const char *directory)
 {
-    const char *manifest = find(directory, as_manifest, "appendonly.aof.manifest"), *single;
+    const char *manifest = find(directory, as_manifest, "appendonly.aof.manifest");
     if (manifest == NULL)
         manifest = find(directory, as_aof_directory, "appendonlydir");
-    if (manifest != NULL)
+    if (manifest != NULL) {
         add_manifest(files, manifest);
-    else if ((single = find(directory, as_single_aof, "appendonly.aof")) != NULL)
+        return manifest;
+    }
+    const char *single = find(directory, as_single_aof, "appendonly.aof");
+    if (single != NULL)
         add(files, opened(single));
+    return single;
 }
 
-/* A dump knows when it was begun. An append-only file has only its time of modification, which a copy may have lost. */
-static void pass_over_dump(const struct redis_files *files, uint32_t newer, const struct redis_file *dump)
+/* --- a dump beside append-only files ---
+ *
+ * Redis loads its append-only files if `appendonly` is on, but it leaves them behind when that is turned off. A dump,
+ * and the base of append-only files, say in which second they were begun. The commands have only their file's time of
+ * modification, which a copy may have lost. */
+
+static bool is_dump_newer(const struct redis_files *files, const struct redis_file *dump, int64_t saved_s)
 {
-    enum { SAVING_S = 60 };
-    if (files->count == 1 && files->list[0].bytes.size == 0)
-        moving_fail("%s is empty; to import %s instead, name that file", files->list[0].name, dump->name);
-    moving_say("%s is not used, because %s is at least as new", dump->name, files->list[newer].name);
-    if (dump->changed_s - SAVING_S > rdb_file_saved_s(dump->bytes))
-        moving_say("warning: these files seem to have been copied without their timestamps. If that Redis last ran "
-                   "with `appendonly no`, its append-only files are outdated; then import %s instead",
-                   dump->name);
+    for (uint32_t i = 0; i < files->count; i++)
+        if (files->list[i].changed_ns / NS_PER_S >= saved_s)
+            return false;
+    return dump->changed_ns / NS_PER_S + 1 >= saved_s;
 }
 
-/* Redis loads its append-only files if `appendonly` is on, but it leaves them behind when that is turned off. So they
- * count unless the dump was begun after their last change. */
+/* 0: the file system does not say. */
+static int64_t made_ns(const char *path)
+{
+    struct statx about;
+    bool known = statx(AT_FDCWD, path, 0, STATX_BTIME, &about) == 0 && (about.stx_mask & STATX_BTIME) != 0;
+    return known ? about.stx_btime.tv_sec * NS_PER_S + about.stx_btime.tv_nsec : 0;
+}
+
+/* A copy without timestamps gives itself away by a dump that was modified long after it was begun. One that was made
+ * at once takes the append-only files and their directory together, so that the dump's time is not between theirs. */
+static bool is_dump_older(const struct redis_files *files, const struct redis_file *dump, int64_t saved_s)
+{
+    const struct redis_file *first = files->list, *last = first + files->count - 1;
+    if (saved_s > 0 && first->bytes.size > 0 && !aof_begins(first->bytes) && rdb_file_saved_s(first->bytes) > saved_s)
+        return true;
+    int64_t changed_s = dump->changed_ns / NS_PER_S;
+    if (changed_s + 1 < saved_s || changed_s - SAVING_S > saved_s || last->changed_ns <= dump->changed_ns)
+        return false;
+    if (first->changed_ns < dump->changed_ns || last->changed_ns - dump->changed_ns > SAVING_S * NS_PER_S)
+        return true;
+    return files->count > 1 && changed_s - QUICK_SAVING_S <= saved_s &&
+           made_ns(directory_of(first->name)) < dump->changed_ns;
+}
+
 static void add_directory(struct redis_files *files, const char *directory)
 {
-    const char *dump = find(directory, as_dump, "dump.rdb");
-    add_append_only(files, directory);
+    const char *dump = find(directory, as_dump, "dump.rdb"), *append_only = add_append_only(files, directory);
     if (dump == NULL && files->count == 0)
         moving_fail("%s holds no RDB file (*.rdb), no append-only file (*.aof) and no manifest of such files",
                     directory);
@@ -159,11 +192,15 @@ static void add_directory(struct redis_files *files, const char *directory)
         return;
     struct redis_file file = opened(dump);
     int64_t saved_s = rdb_file_saved_s(file.bytes);
-    for (uint32_t i = 0; i < files->count; i++) {
-        if (files->list[i].changed_s >= saved_s) {
-            pass_over_dump(files, i, &file);
-            return;
-        }
+    if (files->count > 0 && !is_dump_newer(files, &file, saved_s)) {
+        if (files->count == 1 && files->list[0].bytes.size == 0)
+            moving_fail("%s is empty; to import %s instead, name that file", append_only, dump);
+        if (!is_dump_older(files, &file, saved_s))
+            moving_fail("the timestamps in %s do not show which files are outdated. If that Redis last ran with "
+                        "`appendonly yes`, name %s; otherwise name %s",
+                        directory, append_only, dump);
+        moving_say("%s is not used, because the append-only files are newer", dump);
+        return;
     }
     if (files->count > 0)
         moving_say("%s is used, because it is newer than the append-only files", dump);
@@ -185,6 +222,8 @@ void redis_files_open(const char *path, struct redis_files *out)
         if (words_end_with(path, ".incr.aof"))
             moving_fail("%s holds only the latest writes; name the directory with its manifest and its base", path);
         if (is_part(path))
-            moving_say("warning: %s lacks the writes since Redis wrote it; its directory has those too", path);
+            moving_fail("%s lacks the writes since Redis wrote it; name its directory, or pipe it into `lockstep "
+                        "import -` to do without them",
+                        path);
     }
 }

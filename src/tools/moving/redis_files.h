@@ -7,8 +7,8 @@
 
 struct redis_file {
     const char *name;
-    struct span bytes; /* mapped */
-    int64_t changed_s; /* since 1970 */
+    struct span bytes;  /* mapped */
+    int64_t changed_ns; /* since 1970 */
 };
 
 /* In the order in which Redis loads them. */
