@@ -84,6 +84,8 @@ def backup_of_a_full_node():
         finally:
             node.terminate()
     expect("restore full.backup --data full-restored")
+    os.truncate("full.backup", LIMIT + (1 << 20))  # the rest is a hole, as if a save had been interrupted
+    expect("backup check full.backup", "can be restored")
 
 
 def many_shards_of_which_one_is_large():

@@ -4,7 +4,7 @@
 #include "base/crc32c.h"
 #include "base/error.h"
 
-enum { MAGIC_SIZE = 8, SAVED_SIZE = ARCHIVE_HEAD_SIZE + 8 };
+enum { MAGIC_SIZE = 8 };
 static const uint8_t chapter_head[ARCHIVE_HEAD_SIZE] = ARCHIVE_MAGIC "\1";
 static const int64_t TIME_NS_MAX = INT64_MAX / 4 * 3; /* so that sums with spans of time do not wrap */
 
@@ -137,16 +137,24 @@ static bool has_magic(struct span bytes)
     return memcmp(bytes.data, chapter_head, bytes.size < MAGIC_SIZE ? bytes.size : MAGIC_SIZE) == 0;
 }
 
+bool archive_head_decode(struct span bytes, struct archive_record *out)
+{
+    if (bytes.size < ARCHIVE_HEAD_SIZE)
+        return false;
+    uint32_t kind = has_magic(bytes) ? ARCHIVE_CHAPTER : load_u32(bytes.data + 4);
+    if (kind > ARCHIVE_SAVED)
+        return false;
+    *out =
+        (struct archive_record){(enum archive_kind)kind, load_u32(bytes.data + 8), {.size = load_u32(bytes.data + 12)}};
+    return true;
+}
+
 bool archive_next(struct span *rest, struct archive_record *out)
 {
-    const uint8_t *head = rest->data;
-    if (rest->size < ARCHIVE_HEAD_SIZE)
+    if (!archive_head_decode(*rest, out) || out->body.size > rest->size - ARCHIVE_HEAD_SIZE)
         return false;
-    uint32_t kind = has_magic(*rest) ? ARCHIVE_CHAPTER : load_u32(head + 4), size = load_u32(head + 12);
-    if (kind > ARCHIVE_SAVED || size > rest->size - ARCHIVE_HEAD_SIZE)
-        return false;
-    *out = (struct archive_record){(enum archive_kind)kind, load_u32(head + 8), {head + ARCHIVE_HEAD_SIZE, size}};
-    *rest = span_of(out->body.data + size, rest->size - ARCHIVE_HEAD_SIZE - size);
+    out->body.data = rest->data + ARCHIVE_HEAD_SIZE;
+    *rest = span_of(out->body.data + out->body.size, rest->size - ARCHIVE_HEAD_SIZE - out->body.size);
     return true;
 }
 
@@ -160,18 +168,24 @@ static bool is_sound(struct span rest, struct archive_record *out)
     return memcmp(head, found, sizeof head) == 0;
 }
 
-static enum archive_step judge_rest(struct span rest)
+bool archive_has_saved(struct span bytes)
 {
     struct archive_record record;
+    for (size_t at = 0; at + ARCHIVE_SAVED_SIZE <= bytes.size; at++)
+        if (load_u32(bytes.data + at + 4) == ARCHIVE_SAVED &&
+            is_sound(span_of(bytes.data + at, ARCHIVE_SAVED_SIZE), &record))
+            return true;
+    return false;
+}
+
+static enum archive_step judge_rest(struct span rest)
+{
     if (rest.size >= ARCHIVE_HEAD_SIZE && has_magic(rest) &&
         load_u32(rest.data + MAGIC_SIZE) > chapter_head[MAGIC_SIZE])
         return ARCHIVE_NEWER;
-    if (rest.size == SAVED_SIZE && (load_u32(rest.data + 4) == ARCHIVE_SAVED || load_u32(rest.data + 12) == 8))
+    if (rest.size == ARCHIVE_SAVED_SIZE && (load_u32(rest.data + 4) == ARCHIVE_SAVED || load_u32(rest.data + 12) == 8))
         return ARCHIVE_DAMAGED; /* the last SAVED itself */
-    for (size_t at = 1; at + SAVED_SIZE <= rest.size; at++)
-        if (load_u32(rest.data + at + 4) == ARCHIVE_SAVED && is_sound(span_of(rest.data + at, SAVED_SIZE), &record))
-            return ARCHIVE_DAMAGED;
-    return ARCHIVE_AT_END;
+    return archive_has_saved(span_of(rest.data + 1, rest.size - 1)) ? ARCHIVE_DAMAGED : ARCHIVE_AT_END;
 }
 
 enum archive_step archive_walk(struct span rest, struct archive_place *place)

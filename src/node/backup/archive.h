@@ -17,7 +17,7 @@
 #include "node/backup/node_backup.h"
 
 #define ARCHIVE_MAGIC "LKBACKUP"
-enum { ARCHIVE_HEAD_SIZE = 16, ARCHIVE_GROUP_SIZE = ORIGIN_SIZE + 24 };
+enum { ARCHIVE_HEAD_SIZE = 16, ARCHIVE_SAVED_SIZE = ARCHIVE_HEAD_SIZE + 8, ARCHIVE_GROUP_SIZE = ORIGIN_SIZE + 24 };
 /* In a chapter, dropped ones included; and the same for builds below LEVEL_TRANSACTIONS. */
 enum { ARCHIVE_GROUPS_MAX = 2048, ARCHIVE_GROUPS_FEW = 64 };
 
@@ -60,8 +60,12 @@ struct archive_group *archive_group_of(struct archive_place *place, uint32_t gro
 int archive_follow(struct archive_place *place, const struct archive_record *record);
 /* What stands before the body. */
 void archive_head(const struct archive_record *record, uint8_t out[ARCHIVE_HEAD_SIZE]);
+/* The reverse. Of the body it gives only the size. False: those bytes begin with no head. */
+bool archive_head_decode(struct span bytes, struct archive_record *out);
 /* Takes one from the front of any bytes, without looking at its checksum. False: none is whole. */
 bool archive_next(struct span *rest, struct archive_record *out);
+/* Is there a sound SAVED anywhere in those bytes? */
+bool archive_has_saved(struct span bytes);
 
 enum archive_step {
     ARCHIVE_AT_RECORD,

@@ -147,7 +147,7 @@ int backup_check(const struct backup_wish *wish, const struct backup_paths *path
     if (reader.packed != NULL)
         judge_pieces(reader.packed->pieces, wish->json != 0);
     fflush(stdout);
-    if (reader.lacks_magic)
+    if (reader.plain.lacks_magic)
         moving_fail("%s can be restored, but is not whole; check its disk, and save to a new file", reader.name);
     if (last->lack_count > 0 && !wish->allows_partial)
         moving_fail("the last save of %s lacks %s. Save again when all shards serve, or accept that with "

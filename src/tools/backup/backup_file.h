@@ -5,15 +5,15 @@
 
 #include "base/error.h"
 #include "tools/backup/pieces/packed.h"
+#include "tools/backup/plain_file.h"
 
 /* ---- reading (backup_read.c) ---- */
 
 /* It points into itself, so it cannot be copied. */
 struct backup_reader {
-    struct record_source source; /* of a plain backup, which is mapped */
-    struct span bytes;
-    size_t released, taken; /* its pages are given back up to here, when enough has been taken since */
-    struct packed *packed;  /* NULL: it is plain */
+    struct packed *packed; /* NULL: it is plain */
+    struct plain_file plain;
+    bool closes_plain;
 
     const char *name;
     struct chapter *chapters; /* those before any damage, all checked */
@@ -22,7 +22,6 @@ struct backup_reader {
     uint64_t unfinished;        /* bytes behind that, in each file */
     bool damaged;
     bool foreign;     /* it counts as damaged, but may never have been a backup */
-    bool lacks_magic; /* its first bytes are damaged, and it is read all the same */
     char damage[200]; /* what follows the name in a sentence */
 };
 

@@ -1,7 +1,6 @@
 /* Reading a backup of any form (backup_file.h). */
 #include <errno.h>
 #include <fcntl.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -11,64 +10,12 @@
 #include "tools/backup/backup_time.h"
 #include "tools/backup/medium.h"
 
-enum { BLOCK_SIZE = 64 << 10, RELEASE_STEP = 4 << 20, MAGIC_SIZE = sizeof ARCHIVE_MAGIC - 1 };
+enum { BLOCK_SIZE = 64 << 10, MAGIC_SIZE = sizeof ARCHIVE_MAGIC - 1 };
 
 static void require(bool done, const char *verb, const char *name)
 {
     if (!done)
         moving_fail("cannot %s %s: %s", verb, name, strerror(errno));
-}
-
-/* ---- plain files ---- */
-
-/* Each group is read from the beginning, and passes over the others' records. Pages are given back only as fast as
- * bodies are taken, or every group would have to map the whole file anew. */
-static void release(struct backup_reader *reader, uint64_t at, size_t taken)
-{
-    reader->taken += taken;
-    if (reader->taken < RELEASE_STEP)
-        return;
-    if (at < reader->released)
-        reader->released = 0;
-    moving_release(reader->bytes, (size_t)at, &reader->released);
-    reader->taken = 0;
-}
-
-static struct span chapter_head(void)
-{
-    static uint8_t head[ARCHIVE_HEAD_SIZE];
-    archive_head(&(struct archive_record){.kind = ARCHIVE_CHAPTER}, head);
-    return span_of(head, sizeof head);
-}
-
-static struct span rest_at(const struct backup_reader *reader, uint64_t at)
-{
-    if (at == 0 && reader->lacks_magic)
-        return chapter_head();
-    return at < reader->bytes.size ? span_of(reader->bytes.data + at, reader->bytes.size - at) : (struct span){0};
-}
-
-static struct archive_record plain_head(struct record_source *source, struct record_cursor cursor)
-{
-    const struct backup_reader *reader = (const struct backup_reader *)source;
-    struct span rest = rest_at(reader, cursor.at);
-    struct archive_record record;
-    if (!archive_next(&rest, &record))
-        moving_fail("%s has changed at byte %" PRIu64 " while it was read", reader->name, cursor.at);
-    return record;
-}
-
-static struct span plain_body(struct record_source *source, struct record_cursor cursor)
-{
-    struct span body = plain_head(source, cursor).body;
-    release((struct backup_reader *)source, cursor.at, ARCHIVE_HEAD_SIZE + body.size);
-    return body;
-}
-
-static enum archive_step plain_walk(struct backup_reader *reader, struct archive_place *place)
-{
-    moving_release(reader->bytes, (size_t)place->size, &reader->released);
-    return archive_walk(rest_at(reader, place->size), place);
 }
 
 /* ---- scanning ---- */
@@ -77,7 +24,7 @@ static void note_saved(struct backup_reader *reader, const struct archive_place 
 {
     if (reader->chapter_count > 0 && place->chapter_at == reader->saved.chapter_at)
         reader->chapter_count--;
-    const struct chapter chapter = {.source = reader->packed != NULL ? &reader->packed->source : &reader->source,
+    const struct chapter chapter = {.source = reader->packed != NULL ? &reader->packed->source : &reader->plain.source,
                                     .begin = begin,
                                     .end = place->size,
                                     .saved_ns = place->saved_ns};
@@ -93,7 +40,7 @@ static uint64_t scan(struct backup_reader *reader)
     struct record_cursor begin = {0};
     enum archive_step step;
     for (uint64_t number = 0;; number++) {
-        step = reader->packed != NULL ? packed_walk(reader->packed, &place) : plain_walk(reader, &place);
+        step = reader->packed != NULL ? packed_walk(reader->packed, &place) : plain_file_walk(&reader->plain, &place);
         if (step != ARCHIVE_AT_RECORD && step != ARCHIVE_AT_SAVED)
             break;
         if (place.chapter_at != begin.at)
@@ -104,32 +51,23 @@ static uint64_t scan(struct backup_reader *reader)
     if (step == ARCHIVE_NEWER)
         moving_fail("%s has a format, level or protocol that this build does not know; %s", reader->name,
                     lessons_missing_or("use the one that wrote it"));
-    reader->foreign = step == ARCHIVE_FOREIGN || (reader->lacks_magic && reader->chapter_count == 0);
+    reader->foreign = step == ARCHIVE_FOREIGN || (reader->plain.lacks_magic && reader->chapter_count == 0);
     reader->damaged = step == ARCHIVE_DAMAGED || reader->foreign;
     return place.size;
 }
 
-/* The magic holds no data. The version behind it, and the checksums of a whole save, tell as well what the file is. */
-static bool may_lack_only_magic(struct span bytes)
-{
-    const uint8_t *head = chapter_head().data;
-    return bytes.size > ARCHIVE_HEAD_SIZE && memcmp(bytes.data, head, MAGIC_SIZE) != 0 &&
-           memcmp(bytes.data + MAGIC_SIZE, head + MAGIC_SIZE, ARCHIVE_HEAD_SIZE - MAGIC_SIZE) == 0;
-}
-
 void backup_scan_plain(struct backup_reader *out, int file, const char *name)
 {
-    off_t size = lseek(file, 0, SEEK_END);
-    void *bytes = size > 0 ? mmap(NULL, (size_t)size, PROT_READ, MAP_PRIVATE, file, 0) : NULL;
-    require(size >= 0 && bytes != MAP_FAILED, "read", name);
-    *out = (struct backup_reader){.source = {plain_head, plain_body}, .bytes = {bytes, (size_t)size}, .name = name};
-    out->lacks_magic = may_lack_only_magic(out->bytes);
+    *out = (struct backup_reader){.name = name};
+    plain_file_begin(&out->plain, file, name);
     snprintf(out->damage, sizeof out->damage, "is damaged in the record at byte %" PRIu64, scan(out));
+    if (out->damaged && out->plain.error != 0)
+        moving_warn("cannot read %s: %s", name, strerror(out->plain.error));
     if (out->foreign)
         snprintf(out->damage, sizeof out->damage, "is not a backup of lockstep, or its beginning is damaged");
-    else if (out->lacks_magic)
+    else if (out->plain.lacks_magic)
         moving_warn("%s is damaged in its first %d bytes, which hold no data", name, MAGIC_SIZE);
-    out->unfinished = out->bytes.size - out->saved.size;
+    out->unfinished = out->plain.size - out->saved.size;
 }
 
 void backup_scan_packed(struct backup_reader *out, struct packed *packed)
@@ -227,7 +165,7 @@ void backup_read_files(struct backup_reader *out, const struct backup_paths *pat
         backup_read_pieces(out, pieces_open(&named, O_RDONLY, file), secret);
     } else {
         backup_scan_plain(out, file, named.list[0]);
-        close(file);
+        out->closes_plain = true;
     }
 }
 
@@ -247,7 +185,9 @@ void backup_read(struct backup_reader *out, const struct backup_paths *paths, co
 
 void backup_read_end(struct backup_reader *reader)
 {
-    moving_unmap(reader->bytes);
+    plain_file_end(&reader->plain);
+    if (reader->closes_plain)
+        close(reader->plain.file);
     if (reader->packed != NULL)
         packed_close(reader->packed);
     heap_free(moving_heap(), reader->chapters);

@@ -8,6 +8,7 @@
 #include "base/crc32c.h"
 #include "tools/backup/backup_file.h"
 #include "host/real/durable.h"
+#include "host/real/private.h"
 
 enum { BLOCK_SIZE = 64 << 10 };
 
@@ -102,14 +103,14 @@ static bool take_scan(struct backup_writer *writer, struct backup_reader *reader
                     reader->name, reader->damage);
     if (!may_decline)
         backup_refuse_damage(reader, 0);
-    if (!may_decline && reader->lacks_magic)
+    if (!may_decline && reader->plain.lacks_magic)
         moving_fail("%s can be restored, but is not whole; save to a new file", reader->name);
     if (reader->damaged)
         moving_warn("%s %s", reader->name, reader->damage);
     archive_place_copy(&writer->saved, &reader->saved);
     reader->packed = NULL; /* the writer keeps it */
     backup_read_end(reader);
-    return !reader->damaged && !reader->lacks_magic;
+    return !reader->damaged && !reader->plain.lacks_magic;
 }
 
 static void tell_unfinished(const struct backup_writer *writer, uint64_t size)
@@ -122,7 +123,7 @@ static bool go_on_plain(struct backup_writer *writer, const struct backup_paths 
                         bool may_decline)
 {
     struct backup_reader reader;
-    writer->file = open(writer->name, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    writer->file = open(writer->name, O_RDWR | O_CREAT | O_CLOEXEC, PRIVATE_FILE_MODE); /* it may be something else */
     require(writer->file >= 0, "open", writer->name);
     if (flock(writer->file, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
         refuse_second_writer(writer->name);
@@ -132,6 +133,7 @@ static bool go_on_plain(struct backup_writer *writer, const struct backup_paths 
     backup_scan_plain(&reader, writer->file, writer->name);
     if (!take_scan(writer, &reader, may_decline))
         return false;
+    require(private_keep(writer->file), "restrict access to", writer->name);
     tell_unfinished(writer, reader.unfinished);
     backup_abandon(writer);
     backup_sync_name(writer->name);
@@ -200,6 +202,7 @@ static void begin_stream(struct backup_writer *writer, bool output, const struct
     require(writer->file >= 0, "open", writer->name);
     if (isatty(writer->file))
         moving_fail("%s is a terminal; name a file, or pipe the backup into a program", writer->name);
+    require(private_keep(writer->file), "restrict access to", writer->name);
     require(dup2(STDERR_FILENO, STDOUT_FILENO) >= 0, "use", "standard error");
     if (!is_plain(form))
         writer->packed = packed_begin(pieces_of_stream(writer->name, writer->file), shape_of(form), form->secret);
