@@ -136,7 +136,7 @@ def check_lost_shard(site, recover):
 def check_stale_copy(site, recover, stale, done):
     """The slots of shard-2 are left only in a copy of default from before the first split."""
     data = site.folder()
-    assert "shard-2: no copy of it is left" in run(*recover, stale, "--data", data)
+    assert "shard-2: no copy of it is left" in run(*recover, stale, "--data", data, "--latest")
     port = site.serve(data)
     assert values(port, KEYS) == list(KEYS.values())
     chain = [int(each) for each in values(port, CHAIN)]

@@ -36,10 +36,10 @@ class Successor(Node):
                 "--request-timeout", "30s", "--election-timeout", "10s"]
 
 
-def connected(port, name, **options):
+def connected(port, name, present=0, **options):
     client = Bare(port)
     welcome = client.connect(name, clean=False, session_expiry=3600, **options)
-    assert (welcome.reason, welcome.flags) == (0, 0), welcome
+    assert (welcome.reason, welcome.flags) == (0, present), welcome
     return client
 
 
@@ -78,7 +78,8 @@ def wait_for_a_point(cluster, replica):
 
 
 def all_goes_on(node, receipt):
-    redis, reader, sensor = Client(node.port), connected(node.mqtt_port, "reader"), connected(node.mqtt_port, "sensor")
+    redis = Client(node.port)
+    reader, sensor = (connected(node.mqtt_port, name, present=1) for name in ("reader", "sensor"))
     assert redis("QUEUE.POLL jobs")[1] == "ready"
     assert redis("QUEUE.POLL jobs", f"QUEUE.ACK jobs {receipt}", "QUEUE.PUT orders after") == [None, "OK", 2]
     assert [reader.expect(PUBLISH).rest for _ in range(2)] == [b"before", b"after"]
@@ -100,7 +101,7 @@ def main():
         cluster.end()
         sensor.close()
         all_goes_on(Successor(cluster, replica, "--promote"), receipt)
-        all_goes_on(Successor(cluster, cluster.nodes[0]), receipt)
+        all_goes_on(Successor(cluster, cluster.nodes[0], "--latest"), receipt)
 
 
 if __name__ == "__main__":

@@ -151,7 +151,7 @@ class Successor(Node):
 
 
 def check_recovered(cluster, survivor, options, words, check):
-    data = os.path.join(cluster.folder, f"recovered{len(options)}")
+    data = os.path.join(cluster.folder, f"recovered{options[0]}")
     status, text = recover(survivor.data, data, *options)
     assert status == 0 and words in text, text
     server = Successor(cluster, data)
@@ -186,7 +186,7 @@ def check_loss(cluster, survivor):
     until("the survivor has them on its disk", lambda: has_written_all(survivor))
     cluster.end()
     check_recovered(cluster, survivor, ["--at-point"], "their last common point", at_point)
-    check_recovered(cluster, survivor, [], "what was written later is lost", at_ends)
+    check_recovered(cluster, survivor, ["--latest"], "what was written later is lost", at_ends)
 
 
 def log_of(node):

@@ -28,6 +28,14 @@ bool histories_add(struct histories *histories, uint32_t group, const struct tx_
            (history->clues.size == 0 || buffer_append(&histories->clues, history->clues.data, history->clues.size));
 }
 
+void histories_note_complete(struct histories *histories, uint32_t group)
+{
+    struct history_period *periods = (void *)histories->periods.data;
+    for (size_t i = 0; i < histories->periods.size / sizeof *periods; i++)
+        if (periods[i].group == group)
+            periods[i].ended_ms = INT64_MAX;
+}
+
 static const struct history_period *periods_of(const struct histories *histories, size_t *count)
 {
     *count = histories->periods.size / sizeof(struct history_period);

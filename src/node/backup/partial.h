@@ -35,6 +35,8 @@ struct partial_transaction {
 
 /* Returns false when memory is lacking. */
 bool histories_add(struct histories *histories, uint32_t group, const struct tx_history *history);
+/* That group's copy is known to lack no commit, however early its last one was. */
+void histories_note_complete(struct histories *histories, uint32_t group);
 
 /* Calls `found` for each transaction and each group that lacks it, in the order of their ids. `directory` is the last
  * of the former cluster. Returns the number of transactions. */

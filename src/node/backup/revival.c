@@ -333,6 +333,27 @@ bool revival_is_left(const struct revival *revival)
     return roster_place(roster, self) < 0 || roster_has(roster, self, SEAT_LEAVES);
 }
 
+/* A checkpoint does not keep the count of writes, but it keeps the clock of a keyspace. */
+bool revival_ends_at_point(const struct revival *revival)
+{
+    const struct member *member = revival->member;
+    const struct marking *marking = marking_of(member);
+    const struct kv *kv = member_keyspace(member);
+    return marker_is_whole(&marking->last) &&
+           (marker_writes_until(member, member->state_index) == marking->writes_marked ||
+            (kv != NULL && kv->now_ns < marking->last.time_ns));
+}
+
+struct span revival_loose_route(const struct revival *revival)
+{
+    struct route route;
+    const struct kv *kv = member_keyspace(revival->member);
+    for (uint64_t rank = 0; kv != NULL && kv_route_at(kv, rank, &route); rank++)
+        if (route.source.kind != ROUTE_QUEUE || route.target.kind == ROUTE_MQTT)
+            return route.name;
+    return (struct span){0};
+}
+
 void revival_roster(const struct revival *revival, struct roster *out)
 {
     const struct group_spec *spec = revival->member->spec;

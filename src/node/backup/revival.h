@@ -85,6 +85,10 @@ uint32_t revival_follower_count(const struct revival *revival);
 bool revival_has_standby(const struct revival *revival, uint32_t node);
 /* Of a salvaged one: whether its state says that the node has left the group, or is about to. */
 bool revival_is_left(const struct revival *revival);
+/* Whether its last round of markers is whole, and no write is known to have followed that. */
+bool revival_ends_at_point(const struct revival *revival);
+/* Of the first group: the name of a route that moves messages without a transaction. Empty: there is none. */
+struct span revival_loose_route(const struct revival *revival);
 void revival_roster(const struct revival *revival, struct roster *out);
 
 /* ---- the new cluster ---- */

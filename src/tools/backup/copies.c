@@ -1,7 +1,9 @@
 /* Taking the survivors' copies (copies.h). */
 #include "tools/backup/copies.h"
 
+#include "base/array.h"
 #include "tools/backup/backup_time.h"
+#include "tools/backup/wholeness.h"
 #include "service/directory/directory_shards.h"
 
 static void require(bool done, const struct node *node, const char *path)
@@ -35,9 +37,19 @@ void copies_add(struct copies *copies, struct node *const *nodes, char *const *p
         require(salvage_add(&copies->salvage, nodes[i], paths[i], moving_heap()), nodes[i], paths[i]);
 }
 
-static struct revival *take(const struct salvaged_copy *copy, const char *name)
+static void note_taken(struct copies *copies, const struct salvaged_copy *copy)
+{
+    for (uint32_t i = 0; i < copies->taken_count; i++)
+        if (copies->taken[i] == copy)
+            return;
+    moving_require_memory(
+        array_append(moving_heap(), &copies->taken, &copies->taken_count, &copies->taken_capacity, copy));
+}
+
+static struct revival *take(struct copies *copies, const struct salvaged_copy *copy, const char *name)
 {
     const struct revival_status *status = &copy->status;
+    note_taken(copies, copy);
     moving_say("group %s: %s reaches index %" PRIu64 " (%s); what was written later is lost", name, copy->source,
                status->index, status->time_ns != 0 ? time_text(status->time_ns).text : "its checkpoint");
     return copy->revival;
@@ -58,13 +70,13 @@ static void warn_of_empty(const struct copies *copies, const struct directory *d
     }
 }
 
-struct revival *copies_choose_first(const struct copies *copies)
+struct revival *copies_choose_first(struct copies *copies)
 {
     const struct salvaged_copy *best = salvage_of_group(&copies->salvage, 0);
     if (best == NULL)
         moving_fail("these directories have nothing of group default; take another node's, or restore a backup");
     warn_of_empty(copies, best->status.directory);
-    return take(best, "default");
+    return take(copies, best, "default");
 }
 
 static bool may_be_empty(const struct copies *copies, const char *name)
@@ -78,20 +90,20 @@ static bool may_be_empty(const struct copies *copies, const char *name)
 }
 
 /* A node's log keeps the records of a group for a while after the node has left it, and the group went on elsewhere. */
-static struct revival *take_listed(const struct copies *copies, const struct salvaged_copy *copy, const char *name)
+static struct revival *take_listed(struct copies *copies, const struct salvaged_copy *copy, const char *name)
 {
     if (copy->may_be_left && !may_be_empty(copies, name))
         moving_fail(
             "%s has lost the file groups, and its node seems to have left group %s, so its copy may be old; add "
             "the data directory of a member, restore a backup, or go on from that copy with --empty %s",
             copy->source, copy->status.origin->name, name);
-    return take(copy, name);
+    return take(copies, copy, name);
 }
 
 /* Whether a lost shard loses any keys shows only when the slots are settled. */
 static struct revival *state_of(void *context, const struct directory_group *group)
 {
-    const struct copies *copies = context;
+    struct copies *copies = context;
     const struct salvaged_copy *best = salvage_of_group(&copies->salvage, group->number);
     if (best == NULL && !directory_is_shard(group) && !may_be_empty(copies, group->name))
         moving_fail("these directories have nothing of group %s; add that of one of its members, or give up its data "
@@ -110,7 +122,7 @@ static struct revival *other_state(void *context, uint32_t place, const struct d
 
 static void take_other(void *context, uint32_t place, const char *name)
 {
-    const struct copies *copies = context;
+    struct copies *copies = context;
     (void)take_listed(copies, &copies->salvage.list[place], name);
 }
 
@@ -128,8 +140,14 @@ static bool has_taken_slots(void *context, const struct directory_group *heir)
     return salvage_has_split(&copies->salvage, heir);
 }
 
+static bool accepts(void *context, struct histories *histories, struct directory *former)
+{
+    const struct copies *copies = context;
+    return copies->may_tear || wholeness_check(copies, histories, former);
+}
+
 struct group_source copies_source(struct copies *copies)
 {
     return (struct group_source){copies,      state_of,   has_taken_slots, copies->salvage.count,
-                                 other_state, take_other, give_up_slots};
+                                 other_state, take_other, give_up_slots,   accepts};
 }

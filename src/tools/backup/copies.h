@@ -8,14 +8,18 @@
 
 struct copies {
     const char *empty; /* the value of --empty, or NULL */
+    bool may_tear;     /* --latest */
     struct salvage salvage;
+    const struct salvaged_copy **taken; /* that of `default` is the first */
+    uint32_t taken_count, taken_capacity;
 };
 
 /* Executes the logs of all groups of those nodes. Their `paths` are borrowed. */
 void copies_add(struct copies *copies, struct node *const *nodes, char *const *paths, uint32_t count);
 /* The copy of `default`. Ends the program if there is none. */
-struct revival *copies_choose_first(const struct copies *copies);
-/* For the other groups. It ends the program if one of them has no copy and is not named in `empty`. */
+struct revival *copies_choose_first(struct copies *copies);
+/* For the other groups. It ends the program if one of them has no copy and is not named in `empty`. It
+ * accepts the copies if they make one whole state (wholeness.h), or with `may_tear`. */
 struct group_source copies_source(struct copies *copies);
 
 #endif

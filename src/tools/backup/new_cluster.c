@@ -126,6 +126,15 @@ struct disk *new_cluster_disk(const char *path)
     return real_disk_door(disk);
 }
 
+static void open_disks(struct new_cluster *cluster)
+{
+    char path[PATH_MAX];
+    for (uint32_t node = 1; node <= cluster->count; node++) {
+        new_cluster_path(path, "node", node);
+        cluster->disks[node - 1] = new_cluster_disk(path);
+    }
+}
+
 static void require_written(int error, uint32_t node)
 {
     if (error != OK)
@@ -326,6 +335,7 @@ static void write_groups_of_point(struct new_cluster *cluster, const struct grou
         struct revival *revival;
     } aside[DIRECTORY_GROUPS_MAX];
     uint32_t aside_count = 0;
+    open_disks(cluster);
     for (uint32_t i = 0; i < directory->count; i++) {
         struct directory_group *group = &directory->groups[i];
         struct revival *revival = group_has_stream(group) ? source->state_of(source->context, group) : NULL;
@@ -344,13 +354,18 @@ static void write_groups_of_point(struct new_cluster *cluster, const struct grou
 
 /* The states are not of one instant. Any of them may be the one that knows of a commit, or has a slot, so all are read
  * before the first is written. */
-static void write_settled_groups(struct new_cluster *cluster, const struct group_source *source)
+static bool write_settled_groups(struct new_cluster *cluster, const struct group_source *source)
 {
     struct directory *directory = &cluster->refounding.directory;
     struct settlement *settlement = settlement_make(&cluster->refounding, &cluster->former, cluster->first, source);
-    for (uint32_t i = 0; i < directory->count; i++)
+    bool accepted = source->accepts == NULL ||
+                    source->accepts(source->context, &cluster->refounding.histories, &cluster->former);
+    if (accepted)
+        open_disks(cluster);
+    for (uint32_t i = 0; accepted && i < directory->count; i++)
         write_group(cluster, &directory->groups[i], settlement_state(settlement, directory->groups[i].number));
     settlement_free(settlement);
+    return accepted;
 }
 
 /* ---- all of it ---- */
@@ -366,7 +381,7 @@ static void lay_out(struct new_cluster *cluster, const struct new_cluster_wish *
 {
     struct revival_status status = revival_status(first);
     struct roster former;
-    char why[WHY_SIZE], path[PATH_MAX];
+    char why[WHY_SIZE];
     revival_roster(first, &former);
     cluster->former_count = former.seat_count + revival_follower_count(first);
     cluster->count = wish->nodes != 0 ? wish->nodes : cluster->former_count;
@@ -389,12 +404,9 @@ static void lay_out(struct new_cluster *cluster, const struct new_cluster_wish *
                     cluster->refounding.protocol->name, ROSTER_MEMBERS_MAX);
     if (real_host_check_protocol(cluster->refounding.protocol->name, cluster->voters, false, why, sizeof why) != OK)
         moving_fail("%s; give more --nodes, or another --protocol", why);
-    for (uint32_t node = 1; node <= cluster->count; node++) {
-        new_cluster_path(path, "node", node);
-        cluster->disks[node - 1] = new_cluster_disk(path);
+    for (uint32_t node = 1; node <= cluster->count; node++)
         if (directory_expel(&cluster->refounding.directory, node))
             moving_say("gateway %" PRIu32 " is no longer enrolled, since a node has its number", node);
-    }
 }
 
 /* A front would create it at the first revision. So it is there from the start, and begins empty. */
@@ -449,7 +461,7 @@ static void finish(const struct new_cluster *cluster, const char *data)
                words_for_shell(data, quoted, sizeof quoted), cluster->count, cluster->refounding.protocol->name);
 }
 
-void new_cluster_write(const struct new_cluster_wish *wish, struct revival *first, const struct group_source *source)
+bool new_cluster_write(const struct new_cluster_wish *wish, struct revival *first, const struct group_source *source)
 {
     struct new_cluster cluster = {.first = first};
     struct directory_group own = {.name = "default", .service = "kv"};
@@ -458,7 +470,10 @@ void new_cluster_write(const struct new_cluster_wish *wish, struct revival *firs
     end_splits(&cluster.refounding.directory, source);
     directory_init(&cluster.former, moving_heap());
     moving_require_memory(directory_copy(&cluster.former, &cluster.refounding.directory));
-    (wish->at_one_point ? write_groups_of_point : write_settled_groups)(&cluster, source);
+    if (wish->at_one_point)
+        write_groups_of_point(&cluster, source);
+    else if (!write_settled_groups(&cluster, source))
+        return false;
     if (cluster.refounding.directory.shard_count > 0)
         require_protocol_for_shards(&cluster);
     if (wish->later_names != NULL)
@@ -470,4 +485,5 @@ void new_cluster_write(const struct new_cluster_wish *wish, struct revival *firs
     partial_report(&cluster.refounding.histories, &cluster.former);
     write_predecessor(&cluster, wish->predecessor);
     finish(&cluster, wish->data);
+    return true;
 }

@@ -57,8 +57,11 @@ struct group_source {
     /* These two may end the program. The shard of that name is to get that state; or those slots without their keys. */
     void (*take_other)(void *context, uint32_t place, const char *name);
     void (*give_up_slots)(void *context, const char *slots, const char *name);
+    /* When states that are not of one instant have all been read, and none has been written. */
+    bool (*accepts)(void *context, struct histories *histories, struct directory *former);
 };
-void new_cluster_write(const struct new_cluster_wish *wish, struct revival *first, const struct group_source *source);
+/* False: the source does not accept its states. They are unchanged, and nothing has been written. */
+bool new_cluster_write(const struct new_cluster_wish *wish, struct revival *first, const struct group_source *source);
 
 void join_path(char out[PATH_MAX], const char *directory, const char *name);
 /* As readdir, but an error ends the program instead of the list. */

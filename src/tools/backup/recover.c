@@ -326,7 +326,7 @@ static void check_none_is_left(const struct recovery *recovery, const struct poi
         const struct salvaged_copy *copy = salvage_of_group(&recovery->copies.salvage, point->groups[place].group);
         if (copy != NULL && copy->may_be_left)
             moving_fail("%s has lost the file groups, and its node seems to have left group %s, so its copy may be "
-                        "old; add the data directory of a member, or leave --at-point out",
+                        "old; add the data directory of a member, or give --latest, without --at-point",
                         copy->source, copy->status.origin->name);
     }
 }
@@ -335,8 +335,8 @@ static void write_point(const struct recovery *recovery, struct copied_point *po
 {
     moving_say("all groups go back to their last common point, of %s; what was written later is lost",
                time_text(point->survey.last.time_ns).text);
-    new_cluster_write(&recovery->wish.cluster, survey_revive(point->chapter, &point->survey, 0),
-                      &(struct group_source){.context = point, .state_of = state_at_point});
+    (void)new_cluster_write(&recovery->wish.cluster, survey_revive(point->chapter, &point->survey, 0),
+                            &(struct group_source){.context = point, .state_of = state_at_point});
 }
 
 static void write_last_point(const struct recovery *recovery)
@@ -348,21 +348,34 @@ static void write_last_point(const struct recovery *recovery)
             "%s, which may tear transactions",
             recovery->wish.promote ? "their replicas lack a group, had not caught up yet or had a full disk"
                                    : "they lack a group or one has just written a checkpoint",
-            recovery->wish.promote ? "add --latest" : "leave --at-point out");
+            recovery->wish.promote ? "add --latest" : "give --latest instead of --at-point");
     check_none_is_left(recovery, &point.survey.last);
     write_point(recovery, &point);
-}
-
-static void write_latest(struct recovery *recovery)
-{
-    struct revival *first = copies_choose_first(&recovery->copies);
-    const struct group_source source = copies_source(&recovery->copies);
-    new_cluster_write(&recovery->wish.cluster, first, &source);
 }
 
 static bool leaves_out(const struct wish *wish)
 {
     return wish->empty != NULL || wish->skip.fatal || wish->skip.entries != NULL;
+}
+
+/* The ends of the groups' copies, or else the last point. */
+static void write_latest(struct recovery *recovery)
+{
+    struct copied_point point;
+    struct revival *first = copies_choose_first(&recovery->copies);
+    const struct group_source source = copies_source(&recovery->copies);
+    if (new_cluster_write(&recovery->wish.cluster, first, &source))
+        return;
+    if (leaves_out(&recovery->wish) ||
+        !copied_point_find(&point, recovery->nodes, recovery->count, &recovery->copies.salvage))
+        moving_fail("the ends of these groups may not make one whole state, and %s. Add a survivor that got further, "
+                    "restore a backup, or accept what is said above with --latest",
+                    leaves_out(&recovery->wish) ? "--empty and --skip do not go back to a common point"
+                                                : "the directories have no common point");
+    check_none_is_left(recovery, &point.survey.last);
+    moving_say("the ends of these groups may not make one whole state, so they are not used; --latest would use them");
+    recovery->wish.cluster.at_one_point = true;
+    write_point(recovery, &point);
 }
 
 /* ---- --promote ---- */
@@ -447,7 +460,7 @@ static void find_site_point(struct wish *wish, struct site_copies *site, struct 
                     "shards, so name the directories of all of them; or %s, which may tear transactions",
                     has_partial     ? "add --allow-partial"
                     : wish->promote ? "add --latest"
-                                    : "leave --at-point out");
+                                    : "give --latest instead of --at-point");
     const struct point *point = &out->survey.last;
     for (uint32_t i = 0; i < point->lack_count; i++)
         moving_say("warning: the new cluster lacks %s", lacks_text(&point->lacks[i], 1).text);
@@ -521,7 +534,7 @@ static int recover(int argc, char **argv)
     recovery.last_resort = skipping_begin(&wish->skip, argv + 1, count);
     recovery.survivors = heap_alloc_zero(moving_heap(), (size_t)count * sizeof *recovery.survivors);
     moving_require_memory(recovery.survivors != NULL);
-    recovery.copies.empty = wish->empty;
+    recovery.copies = (struct copies){.empty = wish->empty, .may_tear = wish->latest};
     write_cluster(&recovery, argv + 1, (uint32_t)count);
     skipping_end();
     return CLI_OK;
@@ -559,7 +572,7 @@ static const struct option options[] = {
     {"promote", 0, OPTION_ON, NULL, OPTION_AT(struct wish, promote),
      .help = "promote these replicas of a standby site; the new cluster stops the former one's nodes for good"},
     {"latest", 0, OPTION_ON, NULL, OPTION_AT(struct wish, latest),
-     .help = "with --promote: take each group as far as it has come, although that may tear transactions"},
+     .help = "take each group as far as it has come, although that may tear transactions and repeat messages"},
     {"allow-partial", 0, OPTION_ON, NULL, OPTION_AT(struct wish, allows_partial),
      .help = "for the replicas of a standby site: take a point at which shards were down; those get their last state"},
     {"skip", 0, OPTION_ON, NULL, OPTION_AT(struct wish, skip.fatal),
@@ -578,4 +591,5 @@ const struct subcommand cli_recover = {
     .about =
         "Reads the data directories of stopped survivors, without changing them, and writes those of a new cluster,\n"
         "which refuses the former's nodes. Each group goes on from the youngest of its copies.\n"
+        "If those may not make one whole state, all groups go back to their last common point.\n"
         "Acknowledged writes that reached no survivor are lost, and unanswered ones that reached one take effect."};

@@ -243,7 +243,7 @@ static int restore(int argc, char **argv)
     struct archive_base names;
     if (wish.at_ns != LATEST && find_later_names(&reader, &chosen, revival_status(first).directory, &names))
         wish.cluster.later_names = &names.origin;
-    new_cluster_write(&wish.cluster, first, &(struct group_source){.context = &chosen, .state_of = revive});
+    (void)new_cluster_write(&wish.cluster, first, &(struct group_source){.context = &chosen, .state_of = revive});
     return CLI_OK;
 }
 

@@ -134,7 +134,7 @@ static void restore(struct loading *loading, struct span file, struct new_cluste
     load_records(loading, records, ETCD_SNAPSHOT_KEYS);
     wish->later_names = &names;
     wish->later_names_state = loading->names;
-    new_cluster_write(wish, revive_empty(&first), &(struct group_source){0});
+    (void)new_cluster_write(wish, revive_empty(&first), &(struct group_source){0});
     moving_say("A snapshot has no users, so create them again.");
 }
 
