@@ -21,8 +21,8 @@ wait "2 follows 1"
 
 picture { from = "here" }
 print "the clock of S2 is an hour behind, and all three were down for 20 s"
-local old = ask(1, "LOCK.ACQUIRE account TTL 8000 DETACHED"):answer()
-local waiter = ask(2, "LOCK.ACQUIRE account TTL 8000 DETACHED WAIT 0")
+local old = ask(1, "LOCK.ACQUIRE account TTL 8000"):answer()
+local waiter = ask(2, "LOCK.ACQUIRE account TTL 8000 WAIT 0")
 restart(3)
 wait "6900ms"
 waiter:is_open()

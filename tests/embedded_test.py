@@ -80,7 +80,7 @@ def one_round(victim, waiter, other, number):
     victim.await_count("INFO clients", "blocked_clients", 1)
     waiter.send(POPS, "BLPOP jobs 0")
     waiter.await_count("INFO clients", "blocked_clients", 1)
-    first_token, = victim.ask(LOCKS, "LOCK.ACQUIRE till TTL 600000")
+    first_token, = victim.ask(LOCKS, "LOCK.ACQUIRE till TTL 600000 BOUND")
     waiter.send(LOCKS, "LOCK.ACQUIRE till TTL 600000 WAIT 0")
     other.await_count("LOCK.INFO till", "waiting", 1)
     victim.expect(TRANSACTS, ("TX.BEGIN LEASE 600000", "+OK"), ("DECRBY stock 5", ":0"))

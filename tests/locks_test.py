@@ -1,8 +1,5 @@
 """Locks on three real nodes: turns across nodes, fencing, clients that go, nodes that die or hand over, a restore
 (docs/using/locks.md).
-
-A node that a busy machine starves may be given up, which ends the leases bound to it; so leases are DETACHED unless
-that is what is tried.
 """
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
@@ -13,8 +10,8 @@ from support.program import PROGRAM
 from support.waiting import TIMEOUT_S, make_nodes_patient, until
 from waiting_test import blocked, waiter, writable
 
-HOUR = "TTL 3600000"
-KEPT = f"{HOUR} DETACHED"
+KEPT = "TTL 3600000"
+BOUND = f"{KEPT} BOUND"
 
 
 def ask(cluster, node, command):
@@ -104,12 +101,12 @@ def a_name_counts_as_a_key(cluster):
         refused(answer, "NOPERM")
 
 
-def leases_end_with_their_node(cluster):
+def bound_leases_end_with_their_node(cluster):
     """Each node dies in turn, so whoever leads does too."""
     for dies in NODES:
         stays, other = [node for node in NODES if node != dies]
         name = f"boss:{dies}"
-        bound = ask(cluster, dies, f"LOCK.ACQUIRE {name} {HOUR} VALUE old")
+        bound = ask(cluster, dies, f"LOCK.ACQUIRE {name} {BOUND} VALUE old")
         kept = ask(cluster, dies, f"LOCK.ACQUIRE kept:{dies} {KEPT}")
         doomed = waiter(cluster, dies, f"LOCK.ACQUIRE {name} {KEPT} WAIT 0")
         heir = waiter(cluster, stays, f"LOCK.ACQUIRE {name} {KEPT} VALUE new WAIT 0")
@@ -119,14 +116,14 @@ def leases_end_with_their_node(cluster):
         assert token > bound and follower.hear() == [token, "new"]
         writable(cluster, (stays, other))
         refused(ask(cluster, other, f"GUARD {name} {bound} SET order late"), "STALE")
-        assert ask(cluster, other, f"LOCK.RENEW kept:{dies} {kept} {HOUR}") == 1
+        assert ask(cluster, other, f"LOCK.RENEW kept:{dies} {kept} {KEPT}") == 1
         doomed.close()
         cluster.start(dies)
         writable(cluster, NODES)
 
 
 def a_handover_keeps_leases_and_waiters(cluster):
-    holder = Line(cluster, 1, f"LOCK.ACQUIRE wait {HOUR}")
+    holder = Line(cluster, 1, f"LOCK.ACQUIRE wait {BOUND}")
     token = holder.hear()
     line = waiter(cluster, 1, f"LOCK.ACQUIRE wait VALUE wait WAIT 900000 {KEPT}")
     old = cluster.processes[1]
@@ -134,7 +131,7 @@ def a_handover_keeps_leases_and_waiters(cluster):
     assert old.wait(TIMEOUT_S) == 0
     until("it waits again", lambda: info(cluster, 2, "wait")["waiting"] == 1)
     assert [(held["token"], held["node"]) for held in info(cluster, 2, "wait")["holders"]] == [(token, 0)]
-    holder.say(f"LOCK.RENEW wait {token} {HOUR}")
+    holder.say(f"LOCK.RENEW wait {token} {KEPT}")
     assert holder.hear() == 1 and info(cluster, 2, "wait")["holders"][0]["node"] == 1
     holder.say(f"LOCK.RELEASE wait {token}")
     assert line.hear() > token and info(cluster, 2, "wait")["holders"][0]["value"] == "wait"
@@ -142,7 +139,7 @@ def a_handover_keeps_leases_and_waiters(cluster):
 
 def tokens_rise_after_a_restore(cluster):
     file = f"{cluster.root}/backup"
-    bound, kept = ask(cluster, 1, f"LOCK.ACQUIRE bound {HOUR}"), ask(cluster, 1, f"LOCK.ACQUIRE kept {KEPT}")
+    bound, kept = ask(cluster, 1, f"LOCK.ACQUIRE bound {BOUND}"), ask(cluster, 1, f"LOCK.ACQUIRE kept {KEPT}")
     subprocess.run([PROGRAM, "backup", "save", file, "-p", str(cluster.port(1))], check=True, capture_output=True)
     lost = max(ask(cluster, 1, "LOCK.ACQUIRE later TTL 1 SHARED") for _ in range(20))
     for node in NODES:
@@ -165,7 +162,7 @@ def run(cluster):
     transactions_and_scripts_do_not_wait(cluster)
     barriers_open(cluster)
     a_name_counts_as_a_key(cluster)
-    leases_end_with_their_node(cluster)
+    bound_leases_end_with_their_node(cluster)
     a_handover_keeps_leases_and_waiters(cluster)
     tokens_rise_after_a_restore(cluster)
 

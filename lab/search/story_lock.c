@@ -27,7 +27,7 @@ static void ask_next(struct lock_story *self, uint32_t id)
     long long token = contender->token;
     if (contender->step == ACQUIRES) {
         contender->token_before = self->token_heard;
-        story_ask(story, id, "LOCK.ACQUIRE l TTL %d WAIT 0", TTL_MS);
+        story_ask(story, id, "LOCK.ACQUIRE l TTL %d WAIT 0 BOUND", TTL_MS);
     } else if (contender->step == READS) {
         story_ask(story, id, "STRLEN n");
     } else if (contender->step == WRITES && story->rule == NO_FENCING) {

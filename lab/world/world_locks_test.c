@@ -184,7 +184,7 @@ static void acquire(const struct world *world, struct line *line, struct worker 
     }
     worker->step = ACQUIRES;
     line_say(line, "LOCK.ACQUIRE l%d TTL %d %s %s", worker->grant.name, ttl_ms(worker->grant.name),
-             worker->claim->option, worker->grant.name != BOUND_LOCK ? "DETACHED" : "");
+             worker->claim->option, worker->grant.name != BOUND_LOCK ? "" : "BOUND");
     line_say(line, waits ? " WAIT %d\n" : "\n", WAIT_MS);
 }
 

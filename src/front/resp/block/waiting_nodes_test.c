@@ -37,10 +37,10 @@ static void a_job_binds_a_lease_to_a_node_without_a_copy(void **state)
     plan(SHARD, 2);
     pass(3000);
     struct connection *other = connect_to(1);
-    ask(other, "LOCK.ACQUIRE first TTL 600000", ":*");
+    ask(other, "LOCK.ACQUIRE first TTL 600000 BOUND", ":*");
     ask(holder, "SET k v", "+OK");
     uint64_t before = executed_ahead();
-    ask(holder, "ONCE token LOCK.ACQUIRE second TTL 600000", ":*");
+    ask(holder, "ONCE token LOCK.ACQUIRE second TTL 600000 BOUND", ":*");
     assert_true(executed_ahead() > before);
     for (uint32_t id = 1; id <= 2; id++) {
         struct connection *reader = connect_to(id);
@@ -53,7 +53,7 @@ static void the_first_lease_of_a_group_ends_with_its_node(void **state)
 {
     (void)state;
     struct connection *holder = connect_to(3);
-    ask(holder, "ONCE token LOCK.ACQUIRE job TTL 600000", ":*");
+    ask(holder, "ONCE token LOCK.ACQUIRE job TTL 600000 BOUND", ":*");
     pass(1000);
     ask(writer, "LOCK.INFO job", "* node :3 *");
     stop(3);

@@ -13,7 +13,7 @@ static void lock_at_third(uint32_t copies)
     plan(SHARD, copies);
     pass(3000);
     assert_int_equal(node_hosts(node_at(3), SHARD), copies == NODES);
-    ask(holder, "LOCK.ACQUIRE job TTL 600000", ":*");
+    ask(holder, "LOCK.ACQUIRE job TTL 600000 BOUND", ":*");
     ask(writer, "LOCK.INFO job", "* node :3 *");
 }
 
@@ -52,7 +52,7 @@ static void and_that_of_a_node_that_has_left_a_group_with_a_prefix(void **state)
     (void)state;
     struct connection *holder = connect_to(3);
     uint32_t group = make_group("1,2,3");
-    ask(holder, "LOCK.ACQUIRE a:job TTL 600000", ":*");
+    ask(holder, "LOCK.ACQUIRE a:job TTL 600000 BOUND", ":*");
     plan(group, 2);
     pass(3000);
     assert_false(node_hosts(node_at(3), group));

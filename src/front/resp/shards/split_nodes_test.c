@@ -89,7 +89,7 @@ static void a_late_word_to_divide_leaves_the_view_as_it_is(void **state)
     pass(3000);
     plan(PARENT, 2);
     pass(3000);
-    ask(writer, "LOCK.ACQUIRE job TTL 600000", ":*");
+    ask(writer, "LOCK.ACQUIRE job TTL 600000 BOUND", ":*");
     assert_true(node_reach_group(node_at(3), PARENT));
     const uint32_t numbers[] = {HEIR, HEIR_SLOT, 1, 2, 3};
     assert_true(split_say(node_asker_of(node_at(3), PARENT), OP_SPLIT_NOW, numbers, 5, NODE_COOKIE_OWN));

@@ -7,7 +7,7 @@
 #include "service/kv/wait/kv_wait.h"
 
 enum { RECORD_HEAD_SIZE = 17, RECORD_HEAD_SIZE_MAX = 33, LISTING_HEAD_SIZE = 5, STEPS_A_DELIVERY_MAX = 64 };
-enum { FLAG_DETACHED = 1, FLAG_GOES_ON = 2 };
+enum { FLAG_DETACHED = 1, FLAG_GOES_ON = 2, FLAG_BOUND = 4 };
 enum { TTL_STEPS = 8, STEP_MS_MIN = 50, TICK_LATE_MS_MAX = 20 }; /* so much counts, since no tick is punctual */
 
 static const char LEASES[] = "leases", TOKEN[] = "token", AWAITED[] = "awaited nodes";
@@ -138,7 +138,9 @@ static struct lease lease_in(struct item item)
                           .time.step_ns = goes_on ? (int64_t)load_u64(record + RECORD_HEAD_SIZE + 8) : 0,
                           .permits = load_u32(record + 8),
                           .node = load_u32(record + 12),
-                          .detached = (record[16] & FLAG_DETACHED) != 0,
+                          .binding = (record[16] & FLAG_BOUND) != 0      ? BINDING_BOUND
+                                     : (record[16] & FLAG_DETACHED) != 0 ? BINDING_DETACHED
+                                                                         : BINDING_UNSAID,
                           .value = kv_key_name(item.value, goes_on ? RECORD_HEAD_SIZE_MAX : RECORD_HEAD_SIZE)};
 }
 
@@ -149,7 +151,8 @@ static struct span lease_encode(const struct lease *lease, uint8_t record[RECORD
     store_u64(record, (uint64_t)lease->time.due_ns);
     store_u32(record + 8, lease->permits);
     store_u32(record + 12, lease->node);
-    record[16] = (lease->detached ? FLAG_DETACHED : 0) | (goes_on ? FLAG_GOES_ON : 0);
+    record[16] = (lease->binding == BINDING_DETACHED ? FLAG_DETACHED : 0) |
+                 (lease->binding == BINDING_BOUND ? FLAG_BOUND : 0) | (goes_on ? FLAG_GOES_ON : 0);
     store_u64(record + RECORD_HEAD_SIZE, (uint64_t)lease->time.left_ns);
     store_u64(record + RECORD_HEAD_SIZE + 8, (uint64_t)lease->time.step_ns);
     if (lease->value.size > 0)
@@ -366,8 +369,12 @@ void kv_leases_hear(struct kv *kv, const struct news *news)
     struct kv_row_walk walk = kv_row_walk(kv, LEASES, (struct item_key){0});
     for (struct item listing; kv_row_next(&walk, &listing);) {
         uint32_t node = listed_node(listing);
-        if (node != 0 && !is_in_view(news, node) && !kv_leases_node_is_awaited(kv, node) && !is_closed(kv, listing))
-            end_listed(kv, listing);
+        if (node == 0 || is_in_view(news, node) || kv_leases_node_is_awaited(kv, node) || is_closed(kv, listing))
+            continue;
+        struct lock lock;
+        struct lease lease = listed_lease(kv, listing, &lock);
+        if (kv_lease_may_end_with_node(kv, &lease))
+            kv_lease_end(&lock, &lease);
     }
 }
 

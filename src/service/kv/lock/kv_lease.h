@@ -37,14 +37,28 @@ struct countdown {
     int64_t step_ns;
 };
 
+/* What the claim said about ending with a node. */
+enum binding { BINDING_UNSAID, BINDING_DETACHED, BINDING_BOUND };
+
 struct lease {
     uint64_t token;
     struct countdown time;
     uint32_t permits;
     uint32_t node; /* with which it ends; 0: none */
-    bool detached; /* it is never bound to one */
+    enum binding binding;
     struct span value;
 };
+
+static inline bool kv_leases_last(const struct kv *kv)
+{
+    return kv->level == 0 || kv->level >= LEVEL_LASTING_LEASES;
+}
+
+/* Below LEVEL_LASTING_LEASES that is the default. A lease of that time keeps its `node`, which then means nothing. */
+static inline bool kv_lease_may_end_with_node(const struct kv *kv, const struct lease *lease)
+{
+    return lease->binding == BINDING_BOUND || (lease->binding == BINDING_UNSAID && !kv_leases_last(kv));
+}
 
 void kv_lock_open(struct kv *kv, uint32_t db, struct span name, struct lock *out);
 /* Of the name that is the next argument. False after an answered error. */

@@ -45,7 +45,16 @@ struct claim {
     bool skips_wait; /* the range of WAIT shrinks with time, so a claim that has waited may be outside it */
 };
 
-enum claim_option { OPTION_TTL, OPTION_WAIT, OPTION_PERMITS, OPTION_VALUE, OPTION_SHARED, OPTION_DETACHED, OPTIONS };
+enum claim_option {
+    OPTION_TTL,
+    OPTION_WAIT,
+    OPTION_PERMITS,
+    OPTION_VALUE,
+    OPTION_SHARED,
+    OPTION_DETACHED,
+    OPTION_BOUND,
+    OPTIONS
+};
 
 static bool read_option(struct kv_call *call, enum claim_option option, struct claim *claim)
 {
@@ -65,27 +74,30 @@ static bool read_option(struct kv_call *call, enum claim_option option, struct c
     return true;
 }
 
+#define CLAIM_USAGE "ERR syntax error; it is LOCK.ACQUIRE name TTL ms [WAIT ms] [PERMITS n | SHARED] [VALUE text] "
+
 static bool read_claim(struct kv_call *call, bool has_waited, struct claim *claim)
 {
-    static const char *const words[OPTIONS] = {"TTL", "WAIT", "PERMITS", "VALUE", "SHARED", "DETACHED"};
-    static const char usage[] = "ERR syntax error; it is LOCK.ACQUIRE name TTL ms [WAIT ms] [PERMITS n | SHARED] "
-                                "[VALUE text] [DETACHED]";
+    static const char *const words[OPTIONS] = {"TTL", "WAIT", "PERMITS", "VALUE", "SHARED", "DETACHED", "BOUND"};
+    const char *usage = kv_leases_last(call->kv) ? CLAIM_USAGE "[BOUND | DETACHED]" : CLAIM_USAGE "[DETACHED]";
+    enum claim_option known = kv_leases_last(call->kv) ? OPTIONS : OPTION_BOUND;
     bool given[OPTIONS] = {false};
     *claim = (struct claim){.lease.permits = 1, .wait_ms = DOES_NOT_WAIT};
     claim->skips_wait = has_waited && (call->kv->level == 0 || call->kv->level >= LEVEL_SHARDS);
     while (kv_call_more(call)) {
         enum claim_option option = (enum claim_option)kv_argument_place(kv_call_next(call), words, OPTIONS);
         bool takes_argument = option < OPTION_SHARED;
-        if (option == OPTIONS || given[option] || (takes_argument && !kv_call_more(call)))
+        if (option >= known || given[option] || (takes_argument && !kv_call_more(call)))
             return refuse(call, usage);
         given[option] = true;
         if (takes_argument && !read_option(call, option, claim))
             return false;
     }
-    claim->lease.detached = given[OPTION_DETACHED];
+    claim->lease.binding = given[OPTION_BOUND] ? BINDING_BOUND : given[OPTION_DETACHED] ? BINDING_DETACHED : BINDING_UNSAID;
     if (given[OPTION_SHARED])
         claim->lease.permits = PERMITS_SHARED;
-    return (given[OPTION_TTL] && !(given[OPTION_SHARED] && given[OPTION_PERMITS])) || refuse(call, usage);
+    bool contradicts = (given[OPTION_SHARED] && given[OPTION_PERMITS]) || (given[OPTION_BOUND] && given[OPTION_DETACHED]);
+    return (given[OPTION_TTL] && !contradicts) || refuse(call, usage);
 }
 
 /* ---- lines ---- */
@@ -160,7 +172,7 @@ static void bind_to(struct kv *kv, uint32_t node, struct lease *lease)
 {
     bool is_member = spec_member_place(kv->spec, node) >= 0, is_shard = kv->shard.has_range && kv->shard.group != 0;
     lease->node = 0;
-    if (lease->detached || (!is_member && !is_shard))
+    if (!kv_lease_may_end_with_node(kv, lease) || (!is_member && !is_shard))
         return;
     if (kv->voice != NULL) {
         lease->node = is_member || kv->voice->watches(kv->voice->context, node) ? node : 0;
@@ -248,7 +260,8 @@ static void answer_lease(struct kv_call *call, const struct lease *lease)
     (void)reply_map(call->reply, 4);
     answer_field(call, "token", (int64_t)lease->token);
     answer_field(call, "ttl", left_ns / NS_PER_MS);
-    answer_field(call, "node", kv_leases_node_is_awaited(call->kv, lease->node) ? 0 : lease->node);
+    bool is_bound = kv_lease_may_end_with_node(call->kv, lease) && !kv_leases_node_is_awaited(call->kv, lease->node);
+    answer_field(call, "node", is_bound ? lease->node : 0);
     kv_call_bulk(call, span_string("value"));
     kv_call_bulk(call, lease->value);
 }

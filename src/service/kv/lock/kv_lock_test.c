@@ -260,19 +260,48 @@ static void test_a_barrier_opens_when_all_are_there(void **state)
     expect(t, "LOCK.INFO b", FREE);
 }
 
-static void test_a_lease_ends_with_the_node_that_took_or_renewed_it(void **state)
+static void test_a_lease_outlasts_the_node_that_was_asked(void **state)
 {
     (void)state;
     t->origin = 3;
-    expect(t, "LOCK.ACQUIRE bound TTL 500", ":" T(0) "|");
-    expect(t, "LOCK.ACQUIRE moved TTL 500", ":" T(1) "|");
+    expect(t, "LOCK.ACQUIRE a TTL 500", ":" T(0) "|");
+    expect(t, "LOCK.RENEW a " T(0) " TTL 500", ":1|");
+    view(3, 2);
+    view(2, 2);
+    expect(t, "LOCK.ACQUIRE a TTL 500", NOT_GRANTED);
+}
+
+static void test_a_lease_is_bound_by_default_only_until_the_level_rises(void **state)
+{
+    (void)state;
+    t->level = LEVEL_LASTING_LEASES - 1;
+    expect_part("LOCK.ACQUIRE a TTL 500 BOUND", "[VALUE text] [DETACHED]|");
+    t->origin = 3;
+    expect(t, "LOCK.ACQUIRE a TTL 500", ":" T(0) "|");
+    t->origin = 2;
+    expect(t, "LOCK.ACQUIRE b TTL 500", ":" T(1) "|");
+    view(2, 2);
+    expect(t, "LOCK.INFO a", FREE);
+    expect_part("LOCK.INFO b", "node|:2|");
+    t->level = LEVEL_LASTING_LEASES;
+    view(1, 2);
+    expect(t, "LOCK.ACQUIRE b TTL 500", NOT_GRANTED);
+    expect_part("LOCK.INFO b", "node|:0|");
+}
+
+static void test_a_bound_lease_ends_with_the_node_that_took_or_renewed_it(void **state)
+{
+    (void)state;
+    t->origin = 3;
+    expect(t, "LOCK.ACQUIRE bound TTL 500 BOUND", ":" T(0) "|");
+    expect(t, "LOCK.ACQUIRE moved TTL 500 BOUND", ":" T(1) "|");
     expect(t, "LOCK.ACQUIRE detached TTL 500 DETACHED", ":" T(2) "|");
     expect(t, "LOCK.RENEW detached " T(2) " TTL 500", ":1|");
     t->origin = 9;
-    expect(t, "LOCK.ACQUIRE gateway TTL 500", ":" T(3) "|");
+    expect(t, "LOCK.ACQUIRE gateway TTL 500 BOUND", ":" T(3) "|");
     t->origin = 2;
     expect(t, "LOCK.RENEW moved " T(1) " TTL 500", ":1|");
-    kv_waiters_ask(&clients, 1, "LOCK.ACQUIRE bound TTL 500 WAIT 0");
+    kv_waiters_ask(&clients, 1, "LOCK.ACQUIRE bound TTL 500 WAIT 0 BOUND");
     view(3, 2);
     expect_later(&clients, 1, "");
     view(2, 2);
@@ -290,7 +319,7 @@ static void test_a_lease_from_before_any_view_waits_for_its_node_to_enter(void *
     (void)state;
     t->voice = NULL;
     t->origin = 3;
-    expect(t, "LOCK.ACQUIRE a TTL 500", ":" T(0) "|");
+    expect(t, "LOCK.ACQUIRE a TTL 500 BOUND", ":" T(0) "|");
     view(2, 1);
     expect_part("LOCK.INFO a", "node|:0|");
     view(3, 1);
@@ -328,6 +357,7 @@ static void test_bad_arguments_and_a_low_level_change_nothing(void **state)
         {"LOCK.ACQUIRE a TTL 5 TTL 5", "syntax"},
         {"LOCK.ACQUIRE a TTL 5 VALUE", "syntax"},
         {"LOCK.ACQUIRE a TTL 5 SHARED PERMITS 2", "syntax"},
+        {"LOCK.ACQUIRE a TTL 5 BOUND DETACHED", "syntax"},
         {"LOCK.ACQUIRE a TTL 5 FAIR", "syntax"},
         {"LOCK.ACQUIRE a TTL 0", "TTL of a lease"},
         {"LOCK.ACQUIRE a TTL 31536000001", "TTL of a lease"},
@@ -417,7 +447,9 @@ int main(void)
         TEST(test_readers_share_and_do_not_starve_a_writer),
         TEST(test_observers_hear_of_each_leader),
         TEST(test_a_barrier_opens_when_all_are_there),
-        TEST(test_a_lease_ends_with_the_node_that_took_or_renewed_it),
+        TEST(test_a_lease_outlasts_the_node_that_was_asked),
+        TEST(test_a_lease_is_bound_by_default_only_until_the_level_rises),
+        TEST(test_a_bound_lease_ends_with_the_node_that_took_or_renewed_it),
         TEST(test_a_lease_from_before_any_view_waits_for_its_node_to_enter),
         TEST(test_the_longest_wait_does_not_stop_the_line),
         TEST(test_the_longest_wait_stops_the_line_at_a_released_level),

@@ -318,19 +318,19 @@ static void test_a_bound_lock_outlives_the_split(void **state)
     char line[64];
     kv_waiters_join(&clients, test);
     test->origin = 2;
-    assert_int_not_equal(acquire(test, "LOCK.ACQUIRE b TTL 60000"), 0);
-    uint64_t token = acquire(test, "LOCK.ACQUIRE a TTL 60000");
+    assert_int_not_equal(acquire(test, "LOCK.ACQUIRE b TTL 60000 BOUND"), 0);
+    uint64_t token = acquire(test, "LOCK.ACQUIRE a TTL 60000 BOUND");
     assert_non_null(strstr(kv_test_run(test, "LOCK.INFO a"), "node|:2|"));
     split(test, 2, MIDDLE);
     const struct view_member first_heard = {1, 1};
     kv_waiters_hear(&clients, (struct news){.kind = NEWS_VIEW, .view = {&first_heard, 1}});
     shed(test);
-    assert_int_equal(acquire(test, "LOCK.ACQUIRE a TTL 60000"), 0);
+    assert_int_equal(acquire(test, "LOCK.ACQUIRE a TTL 60000 BOUND"), 0);
     snprintf(line, sizeof line, "LOCK.RENEW a %llu TTL 60000", (unsigned long long)token);
     expect(test, line, ":1|");
     kv_waiters_hear(&clients, (struct news){.kind = NEWS_VIEW, .view = {&first_heard, 1}});
     assert_true(test->kv->lease_due_ns == SERVICE_NO_TICK); /* it was bound again, and b is the parent's */
-    assert_true(acquire(test, "LOCK.ACQUIRE a TTL 60000") > token);
+    assert_true(acquire(test, "LOCK.ACQUIRE a TTL 60000 BOUND") > token);
     kv_test_free(test);
 }
 
@@ -417,12 +417,12 @@ static void test_a_twin_does_not_release_a_lock_that_its_parent_keeps(void **sta
         kv_waiters_join(&clients, test);
         clients.voice.watches = watches_all;
         test->origin = 4;
-        assert_int_not_equal(acquire(test, "LOCK.ACQUIRE a TTL 60000"), 0);
+        assert_int_not_equal(acquire(test, "LOCK.ACQUIRE a TTL 60000 BOUND"), 0);
         kv_waiters_hear(&clients, (struct news){.kind = NEWS_VIEW, .view = {&without_it, 1}});
         if (side == TWIN)
             split(test, 1, 0);
-        assert_int_equal(acquire(test, "LOCK.ACQUIRE a TTL 60000"), 0);
-        assert_int_not_equal(acquire(test, "LOCK.ACQUIRE b TTL 60000"), 0);
+        assert_int_equal(acquire(test, "LOCK.ACQUIRE a TTL 60000 BOUND"), 0);
+        assert_int_not_equal(acquire(test, "LOCK.ACQUIRE b TTL 60000 BOUND"), 0);
         assert_int_equal(strstr(kv_test_run(test, "LOCK.INFO b"), "node|:4|") != NULL, side == TWIN);
         kv_test_free(test);
     }
@@ -438,7 +438,7 @@ static void test_a_shard_that_no_split_has_made_binds_locks(void **state)
     kv_waiters_join(&clients, test);
     clients.voice.watches = watches_all;
     test->origin = 4;
-    assert_int_not_equal(acquire(test, "LOCK.ACQUIRE a TTL 60000"), 0);
+    assert_int_not_equal(acquire(test, "LOCK.ACQUIRE a TTL 60000 BOUND"), 0);
     assert_non_null(strstr(kv_test_run(test, "LOCK.INFO a"), "node|:4|"));
     kv_test_free(test);
 }
