@@ -36,7 +36,8 @@ static const char no_turn[] = "CLUSTERDOWN the request has waited too long for i
 static const char no_leader_read[] = "CLUSTERDOWN no leader: the read could not be confirmed in time" ELSEWHERE;
 static const char late_read[] = "CLUSTERDOWN the read could not be confirmed in time" ELSEWHERE;
 static const char unknown_fate[] =
-    "INDETERMINATE no answer in time: the command may have been executed, or may yet be; read before trying again";
+    "INDETERMINATE no answer in time: the command may have been executed, or may yet be; only a command that was "
+    "sent with ONCE is safe to send again";
 
 static struct pending *pending_of(const struct lane *lane, uint64_t number)
 {

@@ -22,7 +22,7 @@ static const char ended[] = NODE_TIE_ENDED;
 static const char lost[] =
     "INDETERMINATE the command waited, and its answer is lost (this node was filled from a peer)";
 static const char overdue[] = "INDETERMINATE the command waited, and the group has not answered in time: it may have "
-                              "been executed, or may yet be; read before trying again";
+                              "been executed, or may yet be";
 static const char dropped[] = "INDETERMINATE the group was dropped while the command waited";
 
 static struct row *tie_of(const struct member *member, uint64_t connection)

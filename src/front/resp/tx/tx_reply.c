@@ -119,7 +119,7 @@ void coordinator_lose_answer(struct coordinator *coordinator, const struct move 
                     "take effect whole or not at all: %s\r\n",
                     id, name,
                     coordinator_has_token(coordinator) ? "send it again with the same token"
-                                                       : "read all its keys in a transaction before trying again");
+                                                       : "it has no token of ONCE, so a retry may execute it twice");
     else
         front_print(&value,
                     "-ABORTED group '%s' has not answered in time; nothing of the transaction has taken effect\r\n",
