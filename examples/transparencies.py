@@ -106,7 +106,7 @@ class Cluster(contextlib.ExitStack):
     def start(self, node: int, timeout_s: int = PATIENCE_S) -> None:
         command = [self.program, "server", "--init", "--id", str(node), "--listen", f"{HOST}:{self.ports[node]}",
                    "--peers", self.peers, "--data", f"{self.folder}/{node}", "--log-size", "16mb",
-                   "--request-timeout", f"{timeout_s}s", "--client-mode", "standalone"]
+                   "--request-timeout", f"{timeout_s}s"]
         with open(f"{self.folder}/{node}.log", "ab") as log:
             self.processes[node] = subprocess.Popen(command, stderr=log, env=ENVIRONMENT)
         self.callback(self.kill, node)

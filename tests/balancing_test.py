@@ -15,7 +15,7 @@ from support.followers import Follower, listing
 from support.ports import free_ports
 from support.program import PROGRAM
 from support.resp import Client, ask
-from support.shards import PATIENCE_S, Operator
+from support.shards import PATIENCE_S, Operator, slot_of
 from support.waiting import until
 
 MIB = 1 << 20
@@ -178,7 +178,7 @@ def hot(operator):
     """All load is on the last quarter of the slots, so no split of the others would help."""
     operator.run("shard", "split", "--into", 1)
     port = operator.node(1).port
-    keys = [key for key in map(str, range(400)) if ask(port, "CLUSTER", "KEYSLOT", key) >= 12288]
+    keys = [key for key in map(str, range(400)) if slot_of(key) >= 12288]
     with load(port, keys) as done:
         began = time.monotonic()
         wait("the average load has risen", lambda: len(done) >= 150)

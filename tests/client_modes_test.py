@@ -16,7 +16,7 @@ import tempfile
 from support.cluster import Cluster
 from support.conda import conda_program
 from support.ports import free_ports
-from support.program import PROGRAM
+from support.program import PROGRAM, serve_cluster_clients_too
 from support.resp import Client, Error, ask, encoded, plain, read_reply, talk
 from support.waiting import until
 
@@ -282,4 +282,5 @@ def main():
 
 
 if __name__ == "__main__":
+    serve_cluster_clients_too()
     main()

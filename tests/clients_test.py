@@ -11,6 +11,7 @@ from redis.cluster import RedisCluster
 
 from gateway_cluster import Up, connect, works
 from support.ports import free_ports
+from support.program import serve_cluster_clients_too
 from support.waiting import make_nodes_patient, until
 
 
@@ -94,4 +95,5 @@ def main():
 
 
 if __name__ == "__main__":
+    serve_cluster_clients_too()
     main()

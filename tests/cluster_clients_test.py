@@ -14,6 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 import cut_network
 from support import npm
 from support.conda import conda_program
+from support.program import serve_cluster_clients_too
 from support.waiting import until
 
 CLUSTER_PORT, KEYS = 6379, "20"
@@ -111,6 +112,7 @@ def main():
 
 
 if __name__ == "__main__":
+    serve_cluster_clients_too()
     try:
         main()
     except unittest.SkipTest as reason:

@@ -29,7 +29,6 @@ TLS = "--tls --cacert tls/ca.crt --cert tls/client.crt --key tls/client.key"
 SCP = re.compile(r"^scp (.*) 10\.0\.0\.(\d):(\S+)$", re.M)
 INSTALL = "apt-get install -y --reinstall ./lockstep_*.deb"
 ASK = "redis-cli -e -p 7001"
-MODE = "/etc/lockstep/conf.d/00-client-mode.conf"
 LOG = "/var/log/lockstep/lockstep.log"
 EXAMPLES = "/usr/share/doc/liblockstep-dev/examples"
 PROJECT = f"""cmake_minimum_required(VERSION 3.25)
@@ -69,7 +68,6 @@ def installing_starts_nothing(machine):
     machine.run(INSTALL)
     assert (service(machine, "ActiveState"), service(machine, "UnitFileState")) == ("inactive", "disabled")
     assert machine.run("ls -A /var/lib/lockstep") == ""
-    machine.run(f"grep -x 'client-mode standalone' {MODE}")
 
 
 def all_parts_are_found(machine):
@@ -130,10 +128,8 @@ def an_upgrade_keeps_connections(machine):
     assert "777" in machine.run(f"{ASK} CONFIG GET timeout")
 
 
-def only_a_first_installation_chooses_the_mode(machine):
+def it_looks_like_a_single_redis(machine):
     assert "cluster_enabled:0" in machine.insist(f"{ASK} INFO cluster")
-    machine.run(f"rm {MODE}; {INSTALL}; test ! -e {MODE}")
-    assert "cluster_enabled:1" in machine.insist(f"{ASK} INFO cluster")
 
 
 def port_53_needs_a_capability(machine):
@@ -149,7 +145,7 @@ def removing_keeps_the_data(machine):
     machine.run("dpkg --purge lockstep; test ! -e /etc/lockstep/lockstep.conf; test ! -e /var/log/lockstep")
     machine.run("dpkg --install lockstep_*.deb; systemctl start lockstep")
     assert machine.insist(f"{ASK} GET kept") == "yes"
-    machine.run(f"test -e {MODE}; dpkg --purge lockstep; test ! -e {MODE}")
+    machine.run("dpkg --purge lockstep")
 
 
 def a_second_node_runs_beside_the_first(machine):
@@ -180,7 +176,7 @@ def life_of_a_package(packages):
         the_log_is_rotated(machine)
         a_killed_node_comes_back(machine)
         an_upgrade_keeps_connections(machine)
-        only_a_first_installation_chooses_the_mode(machine)
+        it_looks_like_a_single_redis(machine)
         removing_keeps_the_data(machine)
         machine.run("dpkg --install lockstep_*.deb")
         a_second_node_runs_beside_the_first(machine)
@@ -212,7 +208,7 @@ def the_database_alone(packages):
         assert "lua5.4" not in machine.run("dpkg-query -W -f '${Depends}' lockstep-server")
         assert "Install the package lockstep" in machine.attempt("lockstep sim raft 2>&1").stdout
         assert "is not started" not in machine.run(INSTALL)
-        machine.run(f"dpkg --purge lockstep-server; test -e {MODE}; test -e /etc/lockstep/lockstep.conf")
+        machine.run("dpkg --purge lockstep-server; test -e /etc/lockstep/lockstep.conf")
         assert (service(machine, "ActiveState"), service(machine, "UnitFileState")) == ("active", "enabled")
         machine.run("lockstep sim raft --time 1s")
         assert "pbft" in machine.run("lockstep complete up --protocol pb")

@@ -15,7 +15,7 @@ import time
 from support.cluster import Cluster
 from support.followers import listing
 from support.resp import Client, ask, talk
-from support.shards import PATIENCE_S, Operator
+from support.shards import PATIENCE_S, Operator, slot_of
 from support.waiting import until
 
 SHARDS, BALANCE, BACKLOG_MAX, PAUSE_S = 9, 1000, 50, 0.02
@@ -149,7 +149,7 @@ def grow_and_shrink(operator, workers, draw):
     until("a split begins", lambda: ask(cluster.ports[0], "SHARD.SPLIT", "INTO", str(SHARDS)) == "OK")
     crash(draw.choice(cluster.nodes))
     until("the split is finished", lambda: len(operator.shards()) == SHARDS, PATIENCE_S)
-    slots = [ask(cluster.ports[0], "CLUSTER", "KEYSLOT", key) for key in ("jobs", "finished")]
+    slots = [slot_of(key) for key in ("jobs", "finished")]
     assert any(min(slots) < shard["first_slot"] <= max(slots) for shard in operator.shards()), slots
     operator.join(6)
     direct(workers, cluster.processes)

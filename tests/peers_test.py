@@ -21,6 +21,7 @@ import redis
 
 from support import waiting
 from support.ports import free_ports
+from support.program import serve_cluster_clients_too
 
 PROGRAM = os.environ["LOCKSTEP_PROGRAM"]
 
@@ -312,4 +313,5 @@ def main():
 
 
 if __name__ == "__main__":
+    serve_cluster_clients_too()
     main()

@@ -11,7 +11,7 @@ import threading
 import redis
 from support.cluster import Cluster
 from support.ports import free_ports
-from support.program import PROGRAM
+from support.program import PROGRAM, serve_cluster_clients_too
 from support.resp import Client, ask
 from support.waiting import make_nodes_patient, until
 
@@ -114,7 +114,7 @@ def check_commands(third):
 def check_dead_node(cluster):
     """The waiters and the bound locks of a node that dies end."""
     first, _, third = cluster.nodes
-    assert connect(third).execute_command("LOCK.ACQUIRE", "door", "TTL", 3600000) > 0
+    assert connect(third).execute_command("LOCK.ACQUIRE", "door", "TTL", 3600000, "BOUND") > 0
     blocked = connect(third).connection_pool.get_connection("BLPOP")
     blocked.send_command("BLPOP", "orphan", 0)
     until("a client waits", lambda: connect(third).info("clients")["blocked_clients"] == 1)
@@ -209,7 +209,7 @@ def hand_over_with_lock(cluster, name):
     until("the group exists", lambda: "already" in str(ask(first.port, *words)))
     until("all nodes host it", lambda: all(hosts(node, name) for node in cluster.nodes))
     until("it serves", lambda: ask(third.port, "SET", f"{name}:key", "1") == "OK")
-    token = Client(third.port, PATIENCE_S)(f"LOCK.ACQUIRE {name}:door TTL 3600000")
+    token = Client(third.port, PATIENCE_S)(f"LOCK.ACQUIRE {name}:door TTL 3600000 BOUND")
     assert isinstance(token, int), token
     move(cluster, "remove 3", (1, 2), name)
     assert lock_nodes(first, name) in ([3], [])
@@ -301,4 +301,5 @@ def main():
 
 
 if __name__ == "__main__":
+    serve_cluster_clients_too()
     main()

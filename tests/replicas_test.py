@@ -12,7 +12,7 @@ from gateway_cluster import Process
 from support.cluster import Cluster
 from support.followers import Follower
 from support.ports import free_ports
-from support.program import PROGRAM
+from support.program import PROGRAM, serve_cluster_clients_too
 from support.replicas import Replica, create, groups_of, run, standings
 from support.resp import Client, ask
 from support.waiting import make_nodes_patient, until
@@ -229,4 +229,5 @@ def main():
 
 
 if __name__ == "__main__":
+    serve_cluster_clients_too()
     main()

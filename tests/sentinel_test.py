@@ -16,7 +16,7 @@ from pathlib import Path
 from support.cluster import Cluster
 from support.conda import conda_program
 from support.ports import free_ports
-from support.program import PROGRAM
+from support.program import PROGRAM, serve_cluster_clients_too
 from support.resp import Client, Error, Map, ask, talk
 from support.waiting import until
 
@@ -309,4 +309,5 @@ class Faults(Case):
 
 
 if __name__ == "__main__":
+    serve_cluster_clients_too()
     unittest.main()

@@ -12,6 +12,7 @@ from support.ports import free_ports
 from support.program import PROGRAM, SOURCE
 from support.replicas import Replica, groups_of, run, shown
 from support.resp import Client, ask
+from support.shards import slot_of
 from support.waiting import make_nodes_patient, until
 
 KEYS = [f"key{number}" for number in range(60)]
@@ -125,7 +126,7 @@ def check_promotion_without_a_shard(cluster, site):
     victim = cluster.nodes[2]
     until("a shard at node 3", lambda: any(shard["members"] == [3] for shard in shards(first).values()))
     down = {name: shard for name, shard in shards(first).items() if shard["members"] == [3]}
-    slots = {key: ask(first.port, "CLUSTER", "KEYSLOT", key) for key in KEYS}
+    slots = {key: slot_of(key) for key in KEYS}
     lost = [key for key in KEYS if any(each["first_slot"] <= slots[key] <= each["last_slot"] for each in down.values())]
     victim.kill()
     for key in set(KEYS) - set(lost):

@@ -23,7 +23,7 @@ import redis
 
 from support.cluster import Cluster
 from support.ports import free_ports
-from support.program import PROGRAM
+from support.program import PROGRAM, serve_cluster_clients_too
 
 PATIENCE_S = 60
 CLIENT = ["--tls", "--cacert", "tls/ca.crt", "--cert", "tls/client.crt", "--key", "tls/client.key"]
@@ -558,4 +558,5 @@ class Certificates(Case):
 
 
 if __name__ == "__main__":
+    serve_cluster_clients_too()
     unittest.main(warnings="ignore")

@@ -546,7 +546,7 @@ static const struct option options[] = {
      .help = "the first of the ports for the dashboard, probes and metrics; one that is in use is left out (default: "
              "--port + 1080, so 8081)"},
     {"client-mode", 0, OPTION_TEXT, CLIENT_MODE_WORDS, AT(cluster.client_mode), 1,
-     .help = "how the nodes present themselves to clients; see `lockstep help server` (default: both)"},
+     .help = "how the nodes present themselves to clients; see `lockstep help server` (default: standalone)"},
     {"cluster-client-port", 0, OPTION_NUMBER, "PORT", AT(cluster.cluster_port), 0, 65526,
      .help = "the first of the additional client ports in cluster mode (default: none)"},
     {"etcd-port", 0, OPTION_NUMBER, "PORT", AT(cluster.etcd_port), 0, 65526,

@@ -1,6 +1,7 @@
 """A sharded test cluster as its operator sees it: nodes with zones and machines, and the commands of the program."""
 from __future__ import annotations
 
+import binascii
 import json
 import subprocess
 from typing import Callable
@@ -12,6 +13,11 @@ from support.program import PROGRAM
 from support.waiting import until
 
 PATIENCE_S = 120
+
+
+def slot_of(key: str) -> int:
+    """Of a key without a hash tag."""
+    return binascii.crc_hqx(key.encode(), 0) % 16384
 
 
 class Operator:

@@ -4,11 +4,11 @@
 #define LOCKSTEP_FRONT_CLUSTER_CLIENT_MODE_H
 
 enum client_mode {
-    CLIENT_MODE_BOTH,       /* standalone by redis_mode and CLUSTER NODES, a cluster by all other replies */
     CLIENT_MODE_STANDALONE, /* a single server by all replies */
     CLIENT_MODE_CLUSTER,    /* a cluster by all replies */
+    CLIENT_MODE_BOTH,       /* standalone by redis_mode and CLUSTER NODES, a cluster by all other replies */
 };
 /* In the order of the enum. */
-#define CLIENT_MODE_WORDS "both|standalone|cluster"
+#define CLIENT_MODE_WORDS "standalone|cluster|both"
 
 #endif

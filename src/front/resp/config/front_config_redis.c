@@ -120,7 +120,7 @@ static const struct {
     {"min-replicas-to-write", "0", DURABLE},
     {"databases", "16", "there are 16"},
     {"daemonize", "no", "the server stays in the foreground"},
-    {"cluster-enabled", "yes", "--client-mode chooses it"},
+    {"cluster-enabled", "no", "--client-mode chooses it"},
     {"replica-read-only", "no", ALL_WRITE},
     {"slave-read-only", "no", ALL_WRITE},
     {"replicaof", "", ALL_WRITE},

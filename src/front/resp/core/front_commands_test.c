@@ -415,6 +415,9 @@ static void test_cluster(void **state)
 {
     (void)state;
     struct fixture f = begin(); /* has no address of its own: this client's way to it is told */
+    HAS("INFO cluster", "cluster_enabled:0\r\n");
+    ASK("CLUSTER SLOTS", "-ERR This instance has cluster support disabled\r\n");
+    f.w.front->options.client_mode = CLIENT_MODE_BOTH;
     ASK("CLUSTER SLOTS", "*1\r\n*4\r\n:0\r\n:16383\r\n*4\r\n$9\r\n127.0.0.1\r\n:7001\r\n" NODE_ONE
                          "*4\r\n$9\r\n127.0.0.1\r\n:7002\r\n" NODE_TWO);
     f.w.node->follower = true;

@@ -67,6 +67,7 @@ static void test_a_node_stays_for_those_from_before(void **state)
     HAS(late, "RESET\r\nSET a 2", "-MOVED 15495 127.0.0.1:7002");
     HAS(late, "SUBSCRIBE news", "connect to 127.0.0.1:7002");
     HAS(late, "MEMBER.LIST", "\"stays_for\":1");
+    world.front->options.client_mode = CLIENT_MODE_BOTH;
     assert_null(strstr(client_answer(&world, late, "CLUSTER SLOTS\r\n"), "7001"));
     (void)front_turn(world.front, 1000 * NS_PER_S, 0);
     assert_int_equal(world.node->let_go, 0);

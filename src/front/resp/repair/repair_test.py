@@ -14,6 +14,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[4] / "tests"))
 from support.cluster import Cluster  # noqa: E402
 from support.program import PROGRAM  # noqa: E402
 from support.resp import Client, ask  # noqa: E402
+from support.shards import slot_of  # noqa: E402
 from support.waiting import make_nodes_patient, until  # noqa: E402
 
 KEYS = 300
@@ -35,9 +36,8 @@ def settle(cluster, copies):
           lambda: all(len(shard["members"]) == copies and shard["state"] == "ok" for shard in shards(cluster)), 90)
 
 
-def keys_of(client, shard):
-    return [f"k{i}" for i in range(KEYS)
-            if shard["first_slot"] <= client(f"CLUSTER KEYSLOT k{i}") <= shard["last_slot"]]
+def keys_of(shard):
+    return [f"k{i}" for i in range(KEYS) if shard["first_slot"] <= slot_of(f"k{i}") <= shard["last_slot"]]
 
 
 def await_leaderless(cluster, names):
@@ -77,7 +77,7 @@ def from_nothing(cluster):
     settle(cluster, 1)
     shard = next(shard for shard in shards(cluster) if shard["members"] != [1])
     name, lost = shard["name"], cluster.nodes[shard["members"][0] - 1]
-    key = keys_of(Client(cluster.nodes[0].port), shard)[0]
+    key = keys_of(shard)[0]
     lost.kill()
     await_leaderless(cluster, [name])
     assert "no node that answers has a copy" in tool(cluster, "shard", "repair", name, "--accept-loss", name, status=1)
@@ -100,7 +100,7 @@ def run(cluster, backup):
     client(*(f"SET k{i} new" for i in range(KEYS)))
     (whole,) = [shard for shard in shards(cluster) if 3 not in shard["members"]]
     one, other = [shard for shard in shards(cluster) if 3 in shard["members"]]
-    keys = {shard["name"]: keys_of(client, shard) for shard in (whole, one, other)}
+    keys = {shard["name"]: keys_of(shard) for shard in (whole, one, other)}
     served, torn = keys[whole["name"]][0], f"{{{keys[whole['name']][0]}}}torn"
     assert client(f"MSET {torn} 1 {{{keys[other['name']][0]}}}torn 1") == "OK"
     token = client(f"LOCK.ACQUIRE {{{keys[one['name']][0]}}}lock TTL 1000")

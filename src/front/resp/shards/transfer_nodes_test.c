@@ -206,10 +206,12 @@ static void read_something(struct reader *reader)
         ask_promptly(connection, "INFO keyspace", "*db0:keys=60,*");
         break;
     case 3:
+        connection->front->options.client_mode = CLIENT_MODE_BOTH;
         snprintf(text, sizeof text, "CLUSTER COUNTKEYSINSLOT %u", slot);
         ask_promptly(connection, text, ":1");
         break;
     case 4:
+        connection->front->options.client_mode = CLIENT_MODE_BOTH;
         snprintf(text, sizeof text, "CLUSTER GETKEYSINSLOT %u 5", slot);
         ask_promptly(connection, text, "\\*1 $3 p:0");
         break;
