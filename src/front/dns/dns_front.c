@@ -304,7 +304,7 @@ const struct front_kind dns_front_kind = {
                 [DNS_OPTION_USER] = {"dns-user", "USER", NULL,
                                      "the user whose readable keys DNS queries see, without a password; otherwise they "
                                      "see those of the user `default`, until that or etcd's port needs a login"},
-                [DNS_OPTION_MAX_AGE] = {"dns-max-age", "SECONDS", "3600",
+                [DNS_OPTION_MAX_AGE] = {"dns-max-age", "SECONDS", "10",
                                         "how long the node answers from its own copy while it reaches no quorum"},
                 [DNS_OPTION_NEGATIVE_TTL] = {"dns-negative-ttl", "SECONDS", "0",
                                              "how long resolvers may remember that a name or record is missing"},

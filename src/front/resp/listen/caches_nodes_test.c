@@ -1,6 +1,8 @@
 /* Client-side caches at three whole nodes, while keys change their group and groups change their nodes. No reply may
  * show a new value before the old one is invalidated. */
 #include "front/resp/listen/listen_nodes_test.h"
+#include "front/resp/listen/listen_vouch.h"
+#include "node/node_balance.h"
 
 enum { SLOT_OF_A = 15495 };
 
@@ -462,6 +464,73 @@ static void a_reader_is_served_during_a_gap(void **state)
     hears(cache, "* 1-1 ?2 $1 f $1 v " ALL_INVALIDATED);
 }
 
+/* Node 3 runs, but hears nothing. */
+static void pass_with_third_cut_off(int64_t seconds)
+{
+    for (int64_t ms = 0; ms < 1000 * seconds; ms += 10) {
+        pass_without_third(10);
+        turn_at(3);
+    }
+}
+
+static void cut_off_a_cache(const char *key_command)
+{
+    struct connection *cache = connect_cache();
+    ask(cache, key_command, "*");
+    pass(2 * VOUCHED_S * 1000);
+    hears(cache, "");
+    pass_with_third_cut_off(VOUCHED_S / 2);
+    hears(cache, "");
+    pass_with_third_cut_off(VOUCHED_S - VOUCHED_S / 2);
+    hears(cache, ALL_INVALIDATED);
+}
+
+static void a_node_that_is_cut_off_invalidates_all(void **state)
+{
+    (void)state;
+    cut_off_a_cache("GET k");
+}
+
+static void so_does_one_without_a_copy_of_the_key(void **state)
+{
+    (void)state;
+    (void)make_group_with_key();
+    cut_off_a_cache("GET a:k");
+}
+
+static void bring_back(uint32_t id)
+{
+    start(id, false);
+    for (uint32_t other = 1; other <= NODES; other++)
+        if (other != id)
+            bench_connect(bench, other, id);
+    pass(3000);
+}
+
+static void and_one_that_hears_default_but_not_the_group_of_the_key(void **state)
+{
+    (void)state;
+    (void)make_group("2");
+    struct connection *cache = connect_cache();
+    ask(cache, "GET a:k", "_");
+    stop(2);
+    pass(VOUCHED_S * 1000);
+    ask(cache, "PING", ALL_INVALIDATED " +PONG");
+    bring_back(2);
+}
+
+static void an_election_invalidates_nothing(void **state)
+{
+    (void)state;
+    uint32_t leader = node_group_leader(node_at(1), 0);
+    struct connection *cache = connect_to(leader % NODES + 1);
+    ask(cache, "HELLO 3;CLIENT TRACKING on;GET k", "*+OK _");
+    stop(leader);
+    pass(3 * VOUCHED_S * 1000);
+    ask(cache, "GET k", "_");
+    bring_back(leader);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -490,6 +559,10 @@ int main(void)
         TEST(a_stream_is_tracked_after_a_wait),
         TEST(so_is_a_stream_at_other_nodes),
         TEST(a_reader_is_served_during_a_gap),
+        TEST(a_node_that_is_cut_off_invalidates_all),
+        TEST(so_does_one_without_a_copy_of_the_key),
+        TEST(and_one_that_hears_default_but_not_the_group_of_the_key),
+        TEST(an_election_invalidates_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

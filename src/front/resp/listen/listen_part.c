@@ -12,6 +12,7 @@ static void turn(struct front *front)
     if (listening->flow_until_ns != 0)
         listen_flow_turn(front);
     listen_order_turn(front);
+    listen_vouch_turn(front);
     if (front->door.notices_wanted == 0)
         return;
     listening_want_notices(front);
@@ -39,8 +40,9 @@ static int64_t next_ns(const struct front *front)
     const struct listening *listening = &front->listening;
     if (listen_keys_over(front))
         return front->now_ns;
-    return front_earlier_ns(listening->flow_until_ns > 0 ? listening->flow_until_ns : INT64_MAX,
-                            listening->order.round_end_ns != 0 ? listening->order.round_end_ns : INT64_MAX);
+    int64_t at_ns = front_earlier_ns(listening->flow_until_ns > 0 ? listening->flow_until_ns : INT64_MAX,
+                                     listening->order.round_end_ns != 0 ? listening->order.round_end_ns : INT64_MAX);
+    return front_earlier_ns(at_ns, listen_vouch_next_ns(front));
 }
 
 static enum front_outcome admit(struct front_call *call)
@@ -56,9 +58,10 @@ static enum front_outcome route(struct front_call *call)
 static bool is_idle(const struct front *front)
 {
     const struct listening *listening = &front->listening;
-    return front->door.notices_wanted == 0 && listening->pool.garbage == NULL && listening->flow_until_ns == 0 &&
-           listening->order.round_end_ns == 0 && !listening->order.in_input &&
-           front->queues[LIST_SUBSCRIBING].first == NULL && front->queues[LIST_PUBLISHING].first == NULL;
+    return front->door.notices_wanted == 0 && listen_of(front)->vouching.until_ns == 0 &&
+           listening->pool.garbage == NULL && listening->flow_until_ns == 0 && listening->order.round_end_ns == 0 &&
+           !listening->order.in_input && front->queues[LIST_SUBSCRIBING].first == NULL &&
+           front->queues[LIST_PUBLISHING].first == NULL;
 }
 
 static void answered(struct connection *connection)

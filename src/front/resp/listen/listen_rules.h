@@ -7,7 +7,9 @@
 
 /* A PUBLISH does not wait for earlier SUBSCRIBEs. */
 #define SAFEGUARD_SUBSCRIBE_FIRST "listen:subscribe-overtaken"
+/* A node that is cut off leaves its clients' caches as they are. */
+#define SAFEGUARD_CACHES_DOUBTED "listen:caches-never-doubted"
 
-#define LISTEN_RULES SAFEGUARD_SUBSCRIBE_FIRST
+#define LISTEN_RULES SAFEGUARD_SUBSCRIBE_FIRST, SAFEGUARD_CACHES_DOUBTED
 
 #endif

@@ -3,6 +3,7 @@
 #define LOCKSTEP_FRONT_RESP_LISTEN_LISTEN_STATE_H
 
 #include "front/resp/core/front_internal.h"
+#include "front/resp/listen/listen_vouch.h"
 #include "service/directory/directory.h"
 #include "service/kv/transfer/slots_notice.h"
 
@@ -14,6 +15,8 @@ struct listen_front {
 
     /* By the number of a transfer: the slots that its giver has told to be given (listen_split.h). */
     struct slots_notice given[DIRECTORY_TRANSFERS_MAX];
+
+    struct vouching vouching;
 };
 
 static inline struct listen_front *listen_of(const struct front *front)
