@@ -5,7 +5,7 @@
  * on making sense when the shrinker takes items out, which changes all tokens.
  *
  *     RISE    a token is higher than all that were answered before it was asked for, and no two get the same
- *     HOLDER  no two count on a DETACHED lock at once: from its grant until its release, for half the TTL at most
+ *     HOLDER  no two count on a lock without BOUND at once: from its grant until its release, for half the TTL at most
  *     FENCE   no write is made with a lower token than one before it, and no count is answered twice */
 #include <stdio.h>
 #include <string.h>
@@ -60,7 +60,7 @@ static bool ask(struct world *world, struct client *client, uint32_t node)
     int ttl_ms = lock == OWN ? 5 * TTL_MS : TTL_MS;
     if (worker->step == ACQUIRES)
         snprintf(text, sizeof text, "LOCK.ACQUIRE %s TTL %d WAIT %d%s", name, ttl_ms, WAIT_MS,
-                 lock == BOUND ? "" : " DETACHED");
+                 lock == BOUND ? " BOUND" : "");
     else if (worker->step == RELEASES)
         snprintf(text, sizeof text, "LOCK.RELEASE %s $token", name);
     else if (drawn == 1)
@@ -117,8 +117,8 @@ static void on_grant(struct world *world, struct client *client, const struct ex
         return;
     check_rise(world, &self->locks[worker->lock], token, expected->asked_ns);
     self->locks[worker->lock].granted_after_heal |= world->healed;
-    if (worker->lock != DETACHED || words->count != 7 || !word_is(words->list[6], "DETACHED") ||
-        !number_parse_i64(words->list[3], &ttl_ms) || expected->asked_ns + ttl_ms * NS_PER_MS / 2 <= world->now_ns)
+    if (worker->lock != DETACHED || words->count != 6 || !number_parse_i64(words->list[3], &ttl_ms) ||
+        expected->asked_ns + ttl_ms * NS_PER_MS / 2 <= world->now_ns)
         return;
     for (uint32_t other = 0; other < world->client_count; other++)
         if (self->workers[other].counts_until_ns > world->now_ns)

@@ -93,10 +93,13 @@ static bool read_claim(struct kv_call *call, bool has_waited, struct claim *clai
         if (takes_argument && !read_option(call, option, claim))
             return false;
     }
-    claim->lease.binding = given[OPTION_BOUND] ? BINDING_BOUND : given[OPTION_DETACHED] ? BINDING_DETACHED : BINDING_UNSAID;
+    claim->lease.binding = given[OPTION_BOUND]      ? BINDING_BOUND
+                           : given[OPTION_DETACHED] ? BINDING_DETACHED
+                                                    : BINDING_UNSAID;
     if (given[OPTION_SHARED])
         claim->lease.permits = PERMITS_SHARED;
-    bool contradicts = (given[OPTION_SHARED] && given[OPTION_PERMITS]) || (given[OPTION_BOUND] && given[OPTION_DETACHED]);
+    bool contradicts = (given[OPTION_SHARED] && given[OPTION_PERMITS]) ||
+                       (given[OPTION_BOUND] && given[OPTION_DETACHED]);
     return (given[OPTION_TTL] && !contradicts) || refuse(call, usage);
 }
 
