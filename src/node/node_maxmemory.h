@@ -9,9 +9,12 @@
 
 struct node;
 
+/* For node_memory, in place of a maxmemory: keys are evicted before the memory is full, where their policy allows. */
+#define NODE_EVICTS_WHEN_FULL UINT64_MAX
+
 struct node_maxmemory {
-    uint64_t wanted;    /* as node_memory was last told; 0: no limit */
-    uint64_t held;      /* lower if the node has too little memory for that */
+    uint64_t wanted;    /* as node_memory was last told; 0: no limit, or NODE_EVICTS_WHEN_FULL */
+    uint64_t held;      /* what is in force: lower if the node has too little memory for that; 0: no limit */
     uint64_t uncounted; /* of node_data_bytes: the data of the groups `names` and `mqtt`. The rest is keys */
     uint64_t keys_max;  /* what the memory for data leaves to keys now, whatever maxmemory says; 0: no limit */
 };

@@ -75,7 +75,7 @@ void node_fit_grants(struct node *node)
  * service filled it. */
 void node_fit_services(struct node *node)
 {
-    for (size_t i = 0; i < NODE_SERVICES && grants_of(node)->maxmemory != 0; i++) {
+    for (size_t i = 0; i < NODE_SERVICES && grants_of(node)->limits_keys; i++) {
         struct member *member = grants_of(node)->services[i];
         if (member == NULL || !grants(member) || is_wanting(member) || is_proposing(member))
             continue;

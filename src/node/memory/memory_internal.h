@@ -48,6 +48,7 @@ enum { SERVICE_NAMES, SERVICE_BROKER, NODE_SERVICES };
 
 struct node_grants {
     uint64_t maxmemory;  /* as the front said last */
+    bool limits_keys;    /* by that, or by NODE_EVICTS_WHEN_FULL */
     uint64_t heap_bytes; /* in the heaps of all services */
     uint64_t surplus_bytes;
     bool lacks_memory;      /* node_suspend.c */

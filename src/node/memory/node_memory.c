@@ -42,8 +42,9 @@ static struct member *largest_that_evicts(const struct node *node)
 struct node_maxmemory node_maxmemory(const struct node *node)
 {
     uint64_t wanted = grants_of(node)->maxmemory, keys_max = node_keys_bytes_max(node), most = keys_max / 8 * 7;
+    bool is_lower = wanted > most + 8 || (wanted == 0 && grants_of(node)->limits_keys);
     return (struct node_maxmemory){.wanted = wanted,
-                                   .held = wanted > most + 8 ? most : wanted,
+                                   .held = is_lower ? most : wanted,
                                    .uncounted = node_services_bytes(node),
                                    .keys_max = node->options->memory_bytes != 0 ? keys_max : 0};
 }
@@ -51,8 +52,10 @@ struct node_maxmemory node_maxmemory(const struct node *node)
 static enum node_memory own_memory(struct node *node, uint64_t bytes_max)
 {
     bool cramped = false;
-    grants_of(node)->maxmemory = bytes_max;
-    const struct node_maxmemory limit = bytes_max != 0 ? node_maxmemory(node) : (struct node_maxmemory){0};
+    struct node_grants *grants = grants_of(node);
+    grants->maxmemory = bytes_max != NODE_EVICTS_WHEN_FULL ? bytes_max : 0;
+    grants->limits_keys = grants->maxmemory != 0 || (bytes_max != 0 && node->options->memory_bytes != 0);
+    const struct node_maxmemory limit = grants->limits_keys ? node_maxmemory(node) : (struct node_maxmemory){0};
     bytes_max = limit.held;
     uint64_t bytes = node->resting_bytes;
     for (struct member *member = node->awake; member != NULL; member = member->rest.next) {
@@ -68,10 +71,10 @@ static enum node_memory own_memory(struct node *node, uint64_t bytes_max)
         return cramped ? MEMORY_FULL : MEMORY_ROOM;
     struct member *largest = largest_that_evicts(node);
     if (largest == NULL)
-        return MEMORY_FULL;
+        return cramped || limit.wanted != 0 ? MEMORY_FULL : MEMORY_ROOM;
     /* Nobody has checked that a follower has room for `default`, so its lack of memory must not cost that any keys. */
     if (largest == node->members[0] && !largest->role->votes)
-        bytes_max = limit.wanted;
+        bytes_max = limit.wanted != 0 ? limit.wanted : UINT64_MAX;
     if (bytes <= bytes_max || (node_only_copies(node) && !rule_is_off(largest->spec, REPLICA_EVICTS)))
         return cramped ? MEMORY_FULL : MEMORY_ROOM;
     uint64_t others = beyond(bytes, own_data_of(largest));

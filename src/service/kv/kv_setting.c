@@ -1,4 +1,5 @@
 /* Replicated settings (kv_setting.h). Those that were set are items of the own row "settings": name, decimal value. */
+#include "service/kv/kv_eviction_mark.h"
 #include "service/kv/kv_row.h"
 
 #define RECORD_ROW "settings-record"
@@ -39,6 +40,21 @@ static bool pair_read(struct kv_call *call)
     return false;
 }
 
+static void store(struct kv_value *row, struct span name, struct span value)
+{
+    const struct item_key key = {.tail = name};
+    uint64_t rank;
+    if (items_search(&row->items, &key, &rank, NULL))
+        items_assign(kv_value_edit(row), rank, value);
+    else
+        items_insert(kv_value_edit(row), rank, &key, value);
+}
+
+static bool marks_policy(const struct kv *kv)
+{
+    return kv->level == 0 || kv->level >= LEVEL_EVICTION;
+}
+
 void kv_configure(struct kv_call *call)
 {
     struct span pairs = call->rest;
@@ -47,12 +63,10 @@ void kv_configure(struct kv_call *call)
             return;
     struct kv_value row = kv_value_own(call->kv, "settings");
     for (call->rest = pairs; kv_call_more(call);) {
-        struct item_key name = {.tail = kv_call_next(call)};
-        uint64_t rank;
-        if (items_search(&row.items, &name, &rank, NULL))
-            items_assign(kv_value_edit(&row), rank, kv_call_next(call));
-        else
-            items_insert(kv_value_edit(&row), rank, &name, kv_call_next(call));
+        struct span name = kv_call_next(call);
+        store(&row, name, kv_call_next(call));
+        if (marks_policy(call->kv) && span_equal(name, span_string(kv_setting_specs[KV_POLICY].name)))
+            store(&row, span_string(KV_EVICTION_MARK), span_string("1"));
     }
     kv_value_done(&row, NULL);
     kv_settings_load(call->kv);
@@ -61,10 +75,17 @@ void kv_configure(struct kv_call *call)
 
 void kv_settings(struct kv_call *call)
 {
-    (void)reply_map(call->reply, known_count(call->kv));
+    struct span mark;
+    bool is_marked = marks_policy(call->kv) &&
+                     kv_row_get(call->kv, "settings", (struct item_key){.tail = span_string(KV_EVICTION_MARK)}, &mark);
+    (void)reply_map(call->reply, known_count(call->kv) + is_marked);
     for (size_t i = 0; i < known_count(call->kv); i++) {
         kv_call_bulk(call, span_string(kv_setting_specs[i].name));
         kv_call_count(call, call->kv->settings[i]);
+    }
+    if (is_marked) {
+        kv_call_bulk(call, span_string(KV_EVICTION_MARK));
+        kv_call_count(call, 1);
     }
 }
 

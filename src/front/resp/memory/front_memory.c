@@ -3,6 +3,7 @@
 
 #include "front/resp/core/front_wrapper.h"
 #include "front/resp/settings/cluster_settings.h"
+#include "node/node_maxmemory.h"
 #include "node/node_members.h"
 #include "node/node_shards.h"
 
@@ -13,7 +14,10 @@ static uint16_t flags_of(enum node_memory memory)
 
 void front_look_at_memory(struct front *front)
 {
-    enum node_memory memory = node_memory(front->node, front->options.memory_bytes_max);
+    uint64_t limit = front->options.memory_bytes_max;
+    if (limit == 0 && cluster_settings_make_a_cache(front))
+        limit = NODE_EVICTS_WHEN_FULL;
+    enum node_memory memory = node_memory(front->node, limit);
     if (memory == MEMORY_EVICTS && !cluster_settings_allow_eviction(front))
         memory = node_memory(front->node, node_data_bytes(front->node) / 8 * 9 + 1024);
     front->full = memory == MEMORY_FULL;

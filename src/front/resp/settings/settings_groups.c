@@ -11,16 +11,27 @@
 #include "front/resp/shards/all_shards.h"
 #include "node/node_balance.h"
 #include "node/node_members.h"
+#include "service/kv/kv_eviction_mark.h"
 
 static const int64_t AGAIN_NS = 200 * NS_PER_MS, PATIENCE_NS = 400 * NS_PER_MS, SWEEP_NS = 5 * NS_PER_S;
 
-/* False: this node has no copy of the group now, or the group has no settings yet. */
-static bool read_here(struct front *front, uint32_t group, struct shared_settings *out)
+static bool has_eviction_mark(struct span answer)
+{
+    for (struct span rest = resp_elements(answer); rest.size > 0; (void)resp_next(&rest))
+        if (span_equal(resp_content(resp_next(&rest)), span_string(KV_EVICTION_MARK)))
+            return true;
+    return false;
+}
+
+/* False: this node has no copy of the group now, or the group has no settings yet. `is_marked` may be NULL. */
+static bool read_here(struct front *front, uint32_t group, struct shared_settings *out, bool *is_marked)
 {
     *out = (struct shared_settings){0};
     struct buffer answer = {.heap = front->heap}; /* the front's own may hold the reply to a CONFIG SET */
     bool has_read = access_read_here(&front->access, group, OP_SETTINGS, NULL, &answer) &&
                     front_settings_read(buffer_span(&answer), out);
+    if (has_read && is_marked != NULL)
+        *is_marked = has_eviction_mark(buffer_span(&answer));
     buffer_free(&answer);
     return has_read;
 }
@@ -135,8 +146,10 @@ void settings_groups_look(struct front *front)
 {
     struct cluster_settings *settings = settings_of(front)->cluster_settings;
     struct shared_settings now;
-    if (!settings->confirmed || settings->tells || !read_here(front, 0, &now))
+    bool is_marked = false;
+    if (!settings->confirmed || settings->tells || !read_here(front, 0, &now, &is_marked))
         return;
+    settings->is_cache = is_marked && now.values[KV_POLICY] != POLICY_NOEVICTION;
     for (uint32_t i = 0; i < KV_SETTING_COUNT; i++) {
         if (!settings->known.chosen[i] || !now.chosen[i] || settings->known.values[i] == now.values[i])
             continue;
@@ -166,6 +179,11 @@ void cluster_settings_were_set(struct front *front)
         settings_groups_look(front);
 }
 
+bool cluster_settings_make_a_cache(const struct front *front)
+{
+    return settings_of(front)->cluster_settings != NULL && settings_of(front)->cluster_settings->is_cache;
+}
+
 /* ---- the other groups ---- */
 
 /* Chooses the settings of `default` that the group lacks. False: there are none, or this node does not lead it. */
@@ -173,7 +191,7 @@ static bool choose_lacking(struct front *front, uint32_t group, struct shared_se
 {
     const struct shared_settings *known = &settings_of(front)->cluster_settings->known;
     if (!node_hosts(front->node, group) || node_group_leader(front->node, group) != node_id(front->node) ||
-        !read_here(front, group, out))
+        !read_here(front, group, out, NULL))
         return false;
     bool any = false;
     for (uint32_t i = 0; i < KV_SETTING_COUNT; i++) {

@@ -3,7 +3,7 @@
 #include "front/resp/groups/groups_nodes_test.h"
 #include "front/resp/settings/cluster_settings.h"
 
-enum { USUAL_HISTORY = 1000 };
+enum { USUAL_HISTORY = 1000, SMALL_MEMORY = 8 << 20 };
 
 /* What a node has outside its process. */
 static struct host {
@@ -322,6 +322,56 @@ static void the_users_of_a_node_that_joins_stay_at_that_node(void **state)
     ask(far, "GET a", "-NOAUTH *");
 }
 
+/* Writes three times as much as a node's memory holds. Returns how many of the writes were refused. */
+static uint32_t refusals_of_too_much(void)
+{
+    struct connection *client = connect_to(1);
+    uint32_t refused = 0;
+    for (uint32_t i = 0; i < 3 * SMALL_MEMORY / 100000; i++) {
+        char line[64];
+        snprintf(line, sizeof line, "SETRANGE page:%u 99999 x", i);
+        send_to(client, line);
+        for (int waits = 0; connection_output(client).size == 0; waits++) {
+            assert_true(waits < 1000);
+            pass(10);
+        }
+        refused += connection_output(client).data[0] == '-';
+        hears(client, "*");
+    }
+    return refused;
+}
+
+static void a_policy_evicts_without_maxmemory(void **state)
+{
+    (void)state;
+    prepare(SMALL_MEMORY);
+    start_and_join(true);
+    begin_all((struct given){.policy = "allkeys-lru"});
+    assert_int_equal(refusals_of_too_much(), 0);
+    struct connection *client = connect_to(2);
+    ask(client, "EXISTS page:0", ":0");
+    ask(client, "CONFIG SET maxmemory-policy noeviction", "+OK");
+    assert_true(refusals_of_too_much() > 0);
+}
+
+static void a_policy_from_before_an_upgrade_does_so_once_it_is_set_again(void **state)
+{
+    (void)state;
+    prepare(SMALL_MEMORY);
+    start_and_join(true);
+    set_level(LEVEL_EVICTION - 1);
+    begin_all((struct given){.policy = "allkeys-lru"});
+    let_peers_speak(LEVEL_NEWEST);
+    pass(3000);
+    restart(1, .policy = "allkeys-lru");
+    assert_true(refusals_of_too_much() > 0);
+    struct connection *client = connect_to(2);
+    ask(client, "EXISTS page:0", ":1");
+    ask(client, "CONFIG SET maxmemory-policy allkeys-lru", "+OK");
+    pass(1500);
+    assert_int_equal(refusals_of_too_much(), 0);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_teardown(name, tear_down)
@@ -335,6 +385,8 @@ int main(void)
         TEST(an_upgrade_sets_no_limit_below_the_data_of_a_node_that_had_none),
         TEST(an_upgrade_that_replaces_every_node_keeps_their_options),
         TEST(an_upgrade_takes_no_limit_from_nodes_that_joined_a_node_without_one),
+        TEST(a_policy_evicts_without_maxmemory),
+        TEST(a_policy_from_before_an_upgrade_does_so_once_it_is_set_again),
         TEST(a_damaged_note_changes_nothing),
         TEST(a_group_gets_the_settings_of_a_node_that_does_not_host_it),
         TEST(the_users_of_a_node_that_joins_stay_at_that_node),
