@@ -16,6 +16,7 @@
 #include "front/resp/core/front_wrapper.h"
 #include "front/resp/topics/topics.h"
 #include "front/resp/tx/tx.h"
+#include "front/resp/tx/tx_do.h"
 #include "service/kv/kv_futile.h"
 
 /* ---- to the node ---- */
@@ -191,6 +192,7 @@ static enum front_outcome execute_any(struct front_call *call)
 static enum front_outcome execute_audited(struct front_call *call, bool resumed)
 {
     struct audit_attempt attempt = audit_attempt_begin(call->connection);
+    tx_do_unwrap(call);
     if (resumed)
         front_choose_memory(call);
     enum front_outcome outcome = resumed ? errand_go_on(call) : execute_any(call);

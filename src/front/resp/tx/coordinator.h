@@ -126,6 +126,7 @@ struct coordinator {
     /* Of one that stays open: */
     uint32_t depth;                             /* 1: no child; 0: it is not of that kind */
     uint32_t epoch, began_in[TX_DEPTH_MAX + 1]; /* by depth, which is greater only after an abort */
+    bool needs_do;                              /* its commands must come with TX.DO (tx_do.h) */
     int64_t seniority;
     struct patience lease;
     int64_t retell_ns;     /* not before */

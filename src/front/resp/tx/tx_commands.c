@@ -9,6 +9,7 @@
 #include "front/resp/core/front_wrapper.h"
 #include "front/resp/topics/topics.h"
 #include "front/resp/tx/coordinator.h"
+#include "front/resp/tx/tx_do.h"
 
 enum { LEASE_MS = 30000, LEASE_MS_MAX = 3600000 };
 
@@ -139,9 +140,11 @@ enum front_outcome front_tx_begin(struct front_call *call)
      * shards too, because this node may not have learnt of the first split. */
     if (waits_for_answers(call->connection))
         return FRONT_STALL;
-    if (call->words.count > 1 && (call->words.count != 3 || !front_same(call_argument(call, 1), "lease")))
-        return front_group_error(call, "ERR syntax error; it is TX.BEGIN [LEASE milliseconds]");
-    if (call->words.count > 1 && (!front_number(call_argument(call, 2), &lease_ms) || lease_ms - 1 >= LEASE_MS_MAX))
+    bool is_pinned = front_same(call_argument(call, call->words.count - 1), "pinned");
+    uint32_t count = call->words.count - is_pinned;
+    if (count > 1 && (count != 3 || !front_same(call_argument(call, 1), "lease")))
+        return front_group_error(call, "ERR syntax error; it is TX.BEGIN [LEASE milliseconds] [PINNED]");
+    if (count > 1 && (!front_number(call_argument(call, 2), &lease_ms) || lease_ms - 1 >= LEASE_MS_MAX))
         return front_group_error(call, "ERR the lease of a transaction is 1 to 3600000 milliseconds");
     if (call->connection->shared)
         return front_group_error(call, "ERR TX.BEGIN needs a connection of its own; lockstep_connect makes one");
@@ -151,6 +154,7 @@ enum front_outcome front_tx_begin(struct front_call *call)
     if (coordinator == NULL)
         return front_group_error(call, no_memory);
     coordinator->depth = 1;
+    coordinator->needs_do = !is_pinned && tx_do_may_reconnect(call->connection);
     coordinator->seniority = front->wall_ns > 0 ? front->wall_ns : 1;
     coordinator->lease = await_begin(&front->access, (int64_t)lease_ms * NS_PER_MS);
     return answer_ok(call);
@@ -176,7 +180,8 @@ enum front_outcome front_tx_commit(struct front_call *call)
 {
     struct coordinator *coordinator = call->connection->coordinator;
     if (coordinator == NULL)
-        return front_group_error(call, "ERR TX.COMMIT without TX.BEGIN");
+        return front_group_error(call, "ERR TX.COMMIT without TX.BEGIN. If the client has reconnected and sent it "
+                                       "again, the first one may have committed");
     const char *error = refusal(coordinator);
     if (error == NULL && coordinator->depth == 1 && coordinator->id.node != 0) {
         if (listen_order_holds(call->connection, false))

@@ -176,6 +176,29 @@ static void connections_may_end_at_any_moment(void **state)
     assert_null(tx_of(fronts[1])->coordinators.first);
 }
 
+static void a_marked_command_is_refused_after_a_reconnection(void **state)
+{
+    (void)state;
+    ask(holder, "TX.DO SET k 1;TX.DO TX.BEGIN;TX.DO INCR k;TX.DO TX.ABORT;TX.DO GET k", "+OK +OK :2 +OK $1 1");
+    ask(other, "TX.DO SET j 1;TX.DO TX.BEGIN;TX.DO SET j 2;TX.DO TX.COMMIT",
+        "-ABORTED * -ABORTED * -ABORTED * -INDETERMINATE *");
+    ask(other, "MGET j k", "?2 $-1 $-1");
+    ask(holder, "TX.DO TX.COMMIT;TX.DO INCR k;GET k;TX.DO", "+OK -ABORTED * $1 1 -ERR wrong number *");
+}
+
+static void a_client_library_must_mark_its_commands_or_be_pinned(void **state)
+{
+    (void)state;
+    ask(other, "CLIENT SETINFO LIB-NAME redis-py;TX.BEGIN;TX.DO SET a 1;PING", "+OK +OK +OK +PONG");
+    ask(other, "SET b 1;TX.DO SET c 1;TX.COMMIT", "-ABORTED * 'set' would be executed outside * -ABORTED * -ABORTED *");
+    ask(other, "TX.BEGIN;TX.BEGIN;TX.COMMIT;SET b 1;TX.COMMIT", "+OK -ABORTED * -ABORTED * -ABORTED * -ABORTED *");
+    ask(other, "EXISTS a b c", ":0");
+    ask(other, "TX.BEGIN;TX.DO SET a 1;TX.COMMIT", "+OK +OK +OK");
+    ask(other, "TX.BEGIN PINNED;SET b 1;TX.COMMIT;TX.BEGIN LEASE 9000 PINNED;SET c 1;TX.COMMIT",
+        "+OK +OK +OK +OK +OK +OK");
+    ask(other, "EXISTS a b c", ":3");
+}
+
 int main(void)
 {
 #define TEST(function) cmocka_unit_test_setup_teardown(function, set_up, tear_down)
@@ -187,6 +210,8 @@ int main(void)
         TEST(a_shared_connection_does_not_come_to_block),
         TEST(a_child_that_is_refused_aborts_its_parent),
         TEST(children_that_nest_too_deep_are_ended_one_by_one),
+        TEST(a_marked_command_is_refused_after_a_reconnection),
+        TEST(a_client_library_must_mark_its_commands_or_be_pinned),
         TEST(a_pause_holds_the_commit),
         TEST(a_transaction_that_subscribes_does_not_wait),
         TEST(connections_may_end_at_any_moment),

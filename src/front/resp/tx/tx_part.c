@@ -2,6 +2,7 @@
 #include "front/resp/tx/drive/drive.h"
 #include "front/resp/shards/all_shards.h"
 #include "front/resp/tx/tx.h"
+#include "front/resp/tx/tx_do.h"
 #include "front/resp/tx/tx_state.h"
 
 static void free_state(struct front *front)
@@ -60,6 +61,7 @@ const struct front_part tx_front_part = {
     .on_connection[CONNECTION_REFUSED] = tx_refused,
     .on_connection[CONNECTION_HAS_MEMORY] = resume_deferred,
     .on_connection[CONNECTION_FREED] = tx_abandon,
+    .admit = tx_do_admit,
     .take = take,
     .route = route,
 };

@@ -92,6 +92,8 @@ static const struct command_spec *if_agreed(const struct command_spec *spec)
         return NULL;
     if (spec != NULL && spec->op >= OP_RESERVES_FIRST && kv->level != 0 && kv->level < LEVEL_RESERVES)
         return NULL;
+    if (spec != NULL && spec->op == OP_TX_DO && kv->level != 0 && kv->level < LEVEL_TX_DO)
+        return NULL;
     return spec != NULL && is_of_redis_8(spec) && !kv_has_redis_8(kv) ? NULL : spec;
 }
 
