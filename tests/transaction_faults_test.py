@@ -302,12 +302,12 @@ def the_recipe_of_the_page(shop):
     names, keys = {}, pair()
     exec(re.search(r"```python\n(.*?)```", page, re.S)[1], names)
     pool = connect(shop.nodes[1].port, 40)
-    with contextlib.suppress(KeyError), names["transaction"](pool) as client:
-        client.set(keys[0], "undone")
+    with contextlib.suppress(KeyError), names["transaction"](pool) as do:
+        do("SET", keys[0], "undone")
         raise KeyError
     assert pool.set("outside", 1) and shop.ask(2, "GET outside") == "1"
-    with names["transaction"](pool) as client:
-        answers = [client.incr(key) for key in keys]
+    with names["transaction"](pool) as do:
+        answers = [do("INCR", key) for key in keys]
     assert judge(shop, keys, answers)
 
 

@@ -31,6 +31,7 @@ struct mix {
     uint32_t followers, replicas; /* and how many nodes join; one that is to leave counts no more */
     bool joins_plainly;           /* as with --join alone, which makes a learner while there are no shards */
     bool memory_will_fall;        /* no client may ask for much memory yet */
+    int64_t faults_ns;            /* for how long faults strike */
     struct workload workload;     /* of the world's own clients */
     struct world *world;          /* from `start` on */
     int64_t backlog_ns;           /* when finite work last began or advanced; a run gets some more time from then on */

@@ -41,7 +41,8 @@
     FEATURE(reserves) \
     FEATURE(rivals) \
     FEATURE(suspensions) \
-    FEATURE(limits)
+    FEATURE(limits) \
+    FEATURE(isolation)
 /* clang-format on */
 
 #endif

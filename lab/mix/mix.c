@@ -53,7 +53,7 @@ static void serve(struct world *world, struct line *line)
  * one disk at most. */
 static void begin_faults(struct world *world)
 {
-    int64_t duration_ns = run.mix.is_sequel ? SEQUEL_FAULTS_NS : FAULTS_NS + 10 * world_round_trip_ns(world);
+    int64_t duration_ns = run.mix.is_sequel ? SEQUEL_FAULTS_NS : run.mix.faults_ns + 10 * world_round_trip_ns(world);
     run.faults_at_ns = INT64_MAX;
     if ((run.mix.faults & WORLD_AMNESIA) != 0 && draw(AMNESIA_ONE_IN) == 0)
         run.amnesia_at_ns = world->now_ns + random_between(&sites.random, 0, duration_ns);
@@ -183,6 +183,7 @@ static void configure(const struct world_options *base, uint64_t features, bool 
     *mix = (struct mix){.features = features, .is_sequel = is_sequel, .options = mix_largest(base->protocol)};
     options->seed = base->seed ^ (uint64_t)is_sequel << 63;
     mix->faults = base->faults;
+    mix->faults_ns = FAULTS_NS;
     options->ablations = base->ablations;
     memcpy(options->rules_off, base->rules_off, sizeof options->rules_off);
     options->tracer = is_traced ? base->tracer : (struct world_tracer){0};

@@ -1,15 +1,17 @@
 /* A client at each node raises counters, and keeps those that it reads in a cache, with CLIENT TRACKING.
  *
  *     CACHE  a read returns the cached value unless that was invalidated first, and once all has healed no cache keeps
- *            an old value */
+ *            an old value
+ *     STALE  nor does any for more than ten seconds, while its node runs */
 #include "lab/mix/feature.h"
 
-enum { THINK_MS = 250, UNKNOWN = -1 };
+enum { THINK_MS = 250, UNKNOWN = -1, STALE_S_MAX = 10 };
 
 struct cache {
     enum { IDLE, GREETS, TRACKS, READS, WRITES } awaits;
     uint32_t counter; /* that the request names */
     int64_t values[GROUPS];
+    int64_t stale_ns[GROUPS]; /* since when that value is known to be old; 0: it is not */
 };
 
 static struct {
@@ -51,6 +53,24 @@ static void hear_reply(struct world *world, struct line *line, struct cache *cac
     cache->awaits = cache->awaits == GREETS ? TRACKS : IDLE;
 }
 
+/* A node counts by its own clock, which may be slow. */
+static void check_age(struct world *world, const struct line *line, struct cache *cache)
+{
+    const struct process *process = line->site->process;
+    bool runs = line_is_open(line) && process->paused_until_ns < world->now_ns;
+    int64_t now_ns = process_mono_ns(process, world->now_ns);
+    for (uint32_t counter = 0; counter < GROUPS; counter++) {
+        int64_t *stale_ns = &cache->stale_ns[counter];
+        if (!runs || cache->values[counter] == UNKNOWN || cache->values[counter] >= run.highest[counter])
+            *stale_ns = 0;
+        else if (*stale_ns == 0)
+            *stale_ns = now_ns;
+        else if (now_ns - *stale_ns > STALE_S_MAX * NS_PER_S)
+            world_fail(world, "STALE", "node %u has not invalidated cached%s within %d s", process->id,
+                       prefixes[counter], STALE_S_MAX);
+    }
+}
+
 static void talk(struct mix *mix, struct line *line, uint32_t which)
 {
     struct cache *cache = &run.caches[line->site->process->place];
@@ -64,6 +84,7 @@ static void talk(struct mix *mix, struct line *line, uint32_t which)
         *cache = (struct cache){.awaits = GREETS, .values = {UNKNOWN, UNKNOWN, UNKNOWN}};
         line_say(line, "HELLO 3\nCLIENT TRACKING on%s\n", draw(3) == 0 ? " BCAST PREFIX cached" : "");
     }
+    check_age(mix->world, line, cache);
     if (!line_is_open(line) || cache->awaits != IDLE || is_over(mix->world) || !mix_is_due(THINK_MS))
         return;
     cache->awaits = draw(4) == 0 ? WRITES : READS;

@@ -12,7 +12,7 @@
 #include "front/resp/core/front_internal.h"
 #include "lab/world/world_state.h"
 
-enum { SITE_LINES = 3, SITE_MORE_LINES_MAX = 12, SITE_FRONT_BYTES = 4 << 20, SITE_ANSWER_SIZE = 256 };
+enum { SITE_LINES = 3, SITE_MORE_LINES_MAX = 16, SITE_FRONT_BYTES = 4 << 20, SITE_ANSWER_SIZE = 256 };
 
 struct site_bytes {
     uint8_t data[1 << 16];
