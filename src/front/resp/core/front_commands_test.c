@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "base/time.h"
+#include "front/resp/core/front_internal.h"
 #include "front/resp/core/test_client.h"
 
 struct fixture {

@@ -2,6 +2,7 @@
 #include "front/resp/core/test_client.h"
 
 #include "base/time.h"
+#include "front/resp/core/front_internal.h"
 
 static struct fake_world world;
 static struct connection *client;

@@ -38,7 +38,7 @@ static void leaves(uint64_t client)
 static void view(uint32_t count, uint64_t incarnation)
 {
     const struct view_member members[] = {{1, incarnation}, {2, incarnation}, {3, incarnation}};
-    kv_waiters_hear(&clients, (struct news){.kind = NEWS_VIEW, .view = {members, count}});
+    kv_waiters_hear(&clients, (struct news){.kind = NEWS_VIEW, .level = t->level, .view = {members, count}});
 }
 
 static void jump(int64_t ms)
@@ -68,7 +68,7 @@ static void test_a_lock_has_one_holder_until_it_is_released(void **state)
     expect(t, "LOCK.ACQUIRE a TTL 500 VALUE me", ":" T(0) "|");
     expect(t, "LOCK.ACQUIRE a TTL 500", NOT_GRANTED);
     expect(t, "LOCK.INFO a",
-           "%5|$7|permits|:1|$7|holders|*1|%4|$5|token|:" T(0) "|$3|ttl|:500|$4|node|:1|$5|value|$2|me|"
+           "%5|$7|permits|:1|$7|holders|*1|%4|$5|token|:" T(0) "|$3|ttl|:500|$4|node|:0|$5|value|$2|me|"
                                                                "$7|waiting|:0|$9|observing|:0|$7|arrived|:0|");
     expect(t, "LOCK.ACQUIRE b TTL 500", ":" T(1) "|");
     expect(t, "LOCK.RELEASE a " T(1), ":0|");
