@@ -123,6 +123,11 @@ struct database_figures {
 };
 enum { SERVICE_DATABASES_MAX = 16 };
 
+/* The commands of clients that this copy has executed, also within scripts and transactions. */
+struct service_commands {
+    uint64_t updates, reads;
+};
+
 /* What a node tells of its copy for INFO. No part of the state: they begin at 0 with the node. */
 struct service_figures {
     uint64_t scripts;      /* that are stored */
@@ -134,6 +139,7 @@ struct service_figures {
     uint64_t expired;          /* keys removed because their time was over */
     uint64_t changes;          /* commands that changed keys since the last checkpoint */
     uint64_t discarded, freed; /* large values and flushed databases that are freed piece by piece, and that were */
+    struct service_commands commands;
     struct database_figures databases[SERVICE_DATABASES_MAX];
 };
 
@@ -232,6 +238,8 @@ struct service {
     uint64_t (*item_count)(const void *self);
     /* NULL: it has none. */
     void (*figures)(const void *self, struct service_figures *out);
+    /* That one of the figures, at no cost. May be NULL. */
+    struct service_commands (*executed)(const void *self);
     /* Of a service that keeps users (service/users/kv_users.h); else NULL. Asked each turn. */
     uint64_t (*users_version)(void *self);
     /* Once a turn: a little work that changes nothing of the state, such as freeing memory. True: there is more. May

@@ -7,6 +7,7 @@
 #include "node/node_balance.h"
 #include "node/node_repair.h"
 #include "node/node_service_log.h"
+#include "node/node_totals.h"
 #include "node/node_transfers.h"
 #include "node/remote/remote_marks.h"
 #include "node/shard/shard_leaders.h"
@@ -260,6 +261,12 @@ const struct group_figures *node_group_figures(const struct node *node, uint32_t
 {
     (void)node, (void)group;
     return NULL;
+}
+
+struct shard_totals node_shard_totals(const struct node *node, uint32_t group)
+{
+    (void)node, (void)group;
+    return (struct shard_totals){0};
 }
 
 uint32_t node_group_leader(const struct node *node, uint32_t group)

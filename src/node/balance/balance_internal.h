@@ -14,6 +14,7 @@
  *     balance_part.c     the order within a turn, and the messages
  *     balance_report.c   this node's figures
  *     balance_table.c    the table, made of reports or received
+ *     balance_totals.c   the table's figures as people are shown them
  *     balance_cluster.c  goals, table and rosters as the input of placement
  *     balance_health.c   whether a shard is degraded
  *     balance_steps.c    having the steps taken, and deleting goals that are reached
@@ -34,9 +35,12 @@ enum {
     GROUP_ROW_SIZE = 36,
     LAG_MS = 1000, /* for which a member may lack a committed command */
     IDLE_REPORT_MS = 1000,
-    REPORT_REPEATS = 2,            /* in a large cluster, of a report that has changed */
-    LEVEL_DISKS = LEVEL_TOLERANCE, /* from then on the row of a node tells of its disk */
-    DOWN_MS = 4000,                /* without a report, beside the time between two */
+    REPORT_REPEATS = 2,                      /* in a large cluster, of a report that has changed */
+    LEVEL_DISKS = LEVEL_TOLERANCE,           /* from then on the row of a node tells of its disk */
+    LEVEL_COMMAND_RATES = LEVEL_EVENT_ORDER, /* from then on, `ops` of the table are the commands of clients */
+    RATE_SPAN_MS = 2000,                     /* over which those are averaged */
+    RATE_MARKS = 12,
+    DOWN_MS = 4000, /* without a report, beside the time between two */
 };
 
 /* A report and a table have the same form: rows of nodes, then rows of groups. A report has one node, and the groups
@@ -61,9 +65,10 @@ struct reporter {
 /* What that leader remembers of one group. */
 struct watch {
     uint32_t group;
-    int64_t led_ns;   /* since when it has had its present leader */
-    int64_t quiet_ns; /* until then a step that was ordered counts as pending, */
-    uint64_t version; /* unless the roster or the range has changed from this */
+    uint32_t commands; /* per second, summed over the reports */
+    int64_t led_ns;    /* since when it has had its present leader */
+    int64_t quiet_ns;  /* until then a step that was ordered counts as pending, */
+    uint64_t version;  /* unless the roster or the range has changed from this */
     struct placement_step step;
     int64_t busy_ns;                    /* when it last had a transfer, or too much load to merge */
     int64_t transferred_ns;             /* when it last had a transfer, or 0 */
@@ -71,6 +76,16 @@ struct watch {
     struct placement_transfer transfer; /* in which it was last seen to give, with the last trouble */
     struct key_prefix prefix;           /* of that transfer */
     uint32_t slot_ops, slot_load;       /* the part of the figures `ops` and `load` that falls on one slot */
+};
+
+/* The keys in each range of slots, ascending by group (balance_totals.c). */
+struct census {
+    struct census_row {
+        uint32_t group, first_slot, end_slot;
+        uint64_t keys;
+    } * rows;
+    uint32_t count, capacity;
+    int64_t current_ns; /* when it last had the ranges that the directory lists */
 };
 
 struct balance {
@@ -88,6 +103,7 @@ struct balance {
     uint32_t digest, node_count, node_capacity, group_count, group_capacity;
     struct node_figures *nodes;
     struct group_figures *groups;
+    struct census census;
     struct reporter *reporters;
     uint32_t reporter_count, reporter_capacity;
     struct watch *watches; /* ascending by group */
@@ -96,10 +112,21 @@ struct balance {
     int64_t site_steady_ns; /* which count as settled from then on */
 };
 
+/* The commands of clients that a member has counted. */
+struct command_rate {
+    struct service_commands last;
+    uint64_t total;
+    struct {
+        int64_t at_ns; /* 0: it is not used yet */
+        uint64_t total;
+    } marks[RATE_MARKS]; /* the latest first */
+};
+
 /* The counters of a member at the last report. */
 struct counted {
     bool known;
     uint64_t index, reads;
+    struct command_rate rate;
     /* At the leader: what was committed at `marked_ns`, and a second before that. The others should have the latter. */
     uint64_t marked_index, due_index;
     int64_t marked_ns;
@@ -125,6 +152,7 @@ void balance_samples(struct member *member, struct span command, bool read);
 /* balance_table.c */
 bool node_row_append(struct buffer *out, const struct node_figures *row);
 bool group_row_append(struct buffer *out, const struct group_figures *row);
+bool commands_row_append(struct buffer *out, uint32_t group, uint32_t per_second);
 void balance_hears_report(struct node *node, uint32_t from, const struct balance_rows *report);
 void balance_hears_table(struct node *node, const struct balance_rows *table);
 void balance_forget_reports(struct node *node);
@@ -132,6 +160,9 @@ void balance_forget_reports(struct node *node);
 bool balance_make_table(struct node *node);
 /* Valid until the next call. NULL: the heap is full. */
 struct watch *balance_watch(struct node *node, uint32_t group);
+
+/* balance_totals.c. Call it when the table or the directory may have changed. */
+void balance_take_census(struct node *node);
 
 /* balance_cluster.c */
 uint32_t balance_node_ids(const struct node *node, uint32_t out[BALANCE_NODES_MAX]);

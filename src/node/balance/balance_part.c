@@ -102,6 +102,8 @@ static void turn(struct node *node)
         balance_plan(node);
     if (balance->active)
         balance_site_turn(node);
+    if (balance->active)
+        balance_take_census(node);
     balance->ticked_ns = node->now_ns;
     balance->has_news = balance->digest != table || balance->report_digest != report ||
                         (balance->cramped_ns > 0 && !balance->disk_is_full) || (leads && balance->planned_for == 0);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/compare.h"
 #include "base/crc32c.h"
 #include "node/balance/balance_internal.h"
 #include "node/node_maxmemory.h"
@@ -162,6 +163,34 @@ static bool append_member(struct buffer *out, struct member *member, int64_t pas
     return (!leads && row.ops == 0 && !row.lags) || group_row_append(out, &row);
 }
 
+/* What people are shown, unlike the load above, leaves out the cluster's own entries and counts each command of a
+ * script or transaction. All members execute the updates, so only the leader counts those. */
+static bool append_commands(struct buffer *out, const struct member *member)
+{
+    struct command_rate *rate = &((struct counted *)member->parts[PART_balance])->rate;
+    int64_t now_ns = member->node->now_ns, span_ns = RATE_SPAN_MS * NS_PER_MS;
+    if (member->service->executed == NULL || member->adopting.phase == ADOPT_LOAD)
+        return true;
+    const struct service_commands now = member->service->executed(member->service_self);
+    if (rate->marks[0].at_ns != 0) {
+        rate->total += beyond(now.reads, rate->last.reads);
+        rate->total += member->orderer == member->node->options->id ? beyond(now.updates, rate->last.updates) : 0;
+    }
+    rate->last = now;
+    if (rate->marks[0].at_ns == 0 || now_ns - rate->marks[0].at_ns >= span_ns / (RATE_MARKS - 2)) {
+        memmove(rate->marks + 1, rate->marks, (RATE_MARKS - 1) * sizeof *rate->marks);
+        rate->marks[0].at_ns = now_ns;
+        rate->marks[0].total = rate->total;
+    }
+    size_t since = 0;
+    while (since + 1 < RATE_MARKS && rate->marks[since + 1].at_ns != 0 && now_ns - rate->marks[since].at_ns < span_ns)
+        since++;
+    int64_t passed_ns = now_ns - rate->marks[since].at_ns;
+    uint32_t commands = per_second(rate->total - rate->marks[since].total, passed_ns > span_ns ? passed_ns : span_ns);
+    return commands == 0 || member_level(member->node->members[0]) < LEVEL_COMMAND_RATES ||
+           commands_row_append(out, member->spec->group, commands);
+}
+
 /* The nodes of a large cluster take turns, so the leader gets about one such report a second. */
 static bool repeat_is_due(const struct node *node)
 {
@@ -185,6 +214,8 @@ void balance_report(struct node *node)
     bool whole = node_row_append(&rows, &own);
     for (uint32_t i = 0; i < node->member_count; i++)
         whole &= append_member(&rows, node->members[i], node->now_ns - balance->ticked_ns);
+    for (uint32_t i = 0; i < node->member_count && directory_is_sharded(&node->directory); i++)
+        whole &= append_commands(&rows, node->members[i]);
     for (uint32_t i = 0; i < node->suspended_count && member_level(node->members[0]) >= LEVEL_TOLERANCE; i++)
         whole &= group_row_append(&rows, &(struct group_figures){.group = node->suspended[i].group, .lags = true});
     uint32_t digest = crc32c(0, rows.data, rows.size);

@@ -12,7 +12,8 @@ enum {
     ROW_LAGS = 2 /* from LEVEL_TOLERANCE on */,
     ROW_BUSY_SLOT = 4,
     ROW_HELD_BACK = 8,
-    ROW_TROUBLE_SHIFT = 4
+    ROW_TROUBLE_SHIFT = 4,
+    ROW_COMMANDS = 64, /* from LEVEL_COMMAND_RATES on: it has only the clients' commands per second, as `ops` */
 };
 
 /* ---- rows ---- */
@@ -67,6 +68,15 @@ bool group_row_append(struct buffer *out, const struct group_figures *row)
     store_u16(bytes + 34, (row->sheds ? ROW_SHEDS : 0) | (row->lags ? ROW_LAGS : 0) |
                               (row->has_busy_slot ? ROW_BUSY_SLOT : 0) | (row->held_back ? ROW_HELD_BACK : 0) |
                               (uint16_t)(row->trouble << ROW_TROUBLE_SHIFT));
+    return buffer_append(out, bytes, sizeof bytes);
+}
+
+bool commands_row_append(struct buffer *out, uint32_t group, uint32_t per_second)
+{
+    uint8_t bytes[GROUP_ROW_SIZE] = {0};
+    store_u32(bytes, group);
+    store_u32(bytes + 24, per_second);
+    store_u16(bytes + 34, ROW_COMMANDS);
     return buffer_append(out, bytes, sizeof bytes);
 }
 
@@ -148,6 +158,7 @@ void balance_hears_table(struct node *node, const struct balance_rows *table)
         if (balance->group_count == 0 || balance->groups[balance->group_count - 1].group < load_u32(row))
             balance->groups[balance->group_count++] = group_row(row);
     balance->digest = table->digest;
+    balance_take_census(node);
 }
 
 /* ---- at the leader of `default` ---- */
@@ -240,6 +251,10 @@ static void add_report(struct node *node, const struct reporter *reporter, struc
         struct watch *watch = row != NULL ? balance_watch(node, said.group) : NULL;
         if (watch == NULL)
             continue;
+        if ((load_u16(bytes + 34) & ROW_COMMANDS) != 0) {
+            watch->commands += said.ops;
+            continue;
+        }
         watch->slot_ops += said.load;
         row->ops += said.ops;
         row->lags |= said.lags;
@@ -297,6 +312,9 @@ static bool append_groups(struct node *node, struct group_figures *rows, uint32_
         watch->slot_load = averaged(row->load != 0 ? watch->slot_load : 0, watch->slot_ops, period_ms);
         watch->slot_ops = 0;
         row->load = averaged(row->load, row->ops, period_ms);
+        if (member_level(node->members[0]) >= LEVEL_COMMAND_RATES)
+            row->ops = watch->commands;
+        watch->commands = 0;
         row->has_busy_slot = watch->slot_load > row->load / 3 * 2;
         if (directory_transfer_of(&node->directory, row->group) != NULL)
             watch->transferred_ns = node->now_ns;

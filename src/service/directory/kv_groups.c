@@ -723,6 +723,11 @@ static void groups_figures(const void *service, struct service_figures *out)
     kv_service.figures(((const struct kv_groups *)service)->kv, out);
 }
 
+static struct service_commands groups_executed(const void *service)
+{
+    return kv_service.executed(((const struct kv_groups *)service)->kv);
+}
+
 static void groups_foresee(const void *service, struct span commands)
 {
     kv_service.foresee(((const struct kv_groups *)service)->kv, commands);
@@ -783,6 +788,7 @@ const struct service kv_groups_service = {
     .bytes_used = groups_bytes_used,
     .item_count = groups_item_count,
     .figures = groups_figures,
+    .executed = groups_executed,
     .users_version = groups_users_version,
     .tidy = groups_tidy,
     .evicts = groups_evicts,

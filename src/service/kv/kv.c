@@ -97,6 +97,14 @@ static bool admit(struct kv_call *call)
            !kv_call_failed(call, KV_ERROR_MEMORY);
 }
 
+/* An internal op has no summary. DBSIZE is left out because the probes of every dashboard use it. */
+static void count_command(struct kv_call *call)
+{
+    struct service_commands *commands = &call->kv->figures.commands;
+    if (call->spec->summary != NULL && call->spec->op != OP_DBSIZE)
+        *(call->read ? &commands->reads : &commands->updates) += 1;
+}
+
 void kv_execute(struct kv_call *call, const struct command *command)
 {
     unsigned flags = call->typed ? command->flags : 0;
@@ -122,6 +130,7 @@ void kv_execute(struct kv_call *call, const struct command *command)
     }
     if (call->kv->tx.workspace != NULL && !tx_step_admits(call))
         return;
+    count_command(call);
     if (call->spec->parent != 0) {
         (void)kv_call_next(call);
         call->argc--;
@@ -391,6 +400,11 @@ static void kv_figures(const void *self, struct service_figures *out)
         out->databases[db] = kv_shard_count_keys(kv, db);
 }
 
+static struct service_commands kv_executed(const void *self)
+{
+    return ((const struct kv *)self)->figures.commands;
+}
+
 static struct service_memory *kv_memory(void *self)
 {
     return &((struct kv *)self)->memory;
@@ -447,6 +461,7 @@ const struct service kv_service = {
     .bytes_used = kv_bytes_used,
     .item_count = kv_item_count,
     .figures = kv_figures,
+    .executed = kv_executed,
     .users_version = kv_users_version,
     .tidy = kv_tidy,
     .evicts = kv_evicts,

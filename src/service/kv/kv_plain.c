@@ -22,6 +22,7 @@ static bool get(struct kv *kv, const struct spot *spot, struct buffer *reply)
 {
     if (spot->entry == NULL) {
         kv->figures.misses += kv->asked_here;
+        kv->figures.commands.reads++;
         (void)reply_null(reply);
         return true;
     }
@@ -29,6 +30,7 @@ static bool get(struct kv *kv, const struct spot *spot, struct buffer *reply)
     if (spot->entry->type != TYPE_STRING || value.size > VALUE_SIZE_MAX)
         return false;
     kv->figures.hits += kv->asked_here;
+    kv->figures.commands.reads++;
     kv_work(kv, 4 + value.size / KV_BYTES_A_STEP);
     (void)reply_bulk(reply, value);
     return true;
@@ -60,6 +62,7 @@ static bool set(struct kv *kv, struct spot *spot, struct span value, bool admitt
     } else if (kv_store_put(&(struct kv_call){.kv = kv, .bytes_max = bytes_max}, spot, value, KV_NEVER) != NULL) {
         return false;
     }
+    kv->figures.commands.updates++;
     uint8_t *answer = buffer_grow(reply, sizeof ok - 1);
     if (answer != NULL)
         memcpy(answer, ok, sizeof ok - 1);

@@ -1,6 +1,7 @@
 /* SHARD.LIST, SHARD.STATUS and the dry run (shards.h). They ask no group, so they work without a quorum. */
 #include "front/resp/core/front_text.h"
 #include "front/resp/shards/shards.h"
+#include "node/node_totals.h"
 #include "service/directory/directory_transfers.h"
 
 static void put_number(struct buffer *out, const char *name, uint64_t number)
@@ -23,8 +24,7 @@ static void put_members(struct buffer *out, const char *name, const struct place
 static void put_shard(struct front *front, const struct shard_standard *standard, const struct placement_group *group,
                       struct buffer *out)
 {
-    const struct group_figures *known = node_group_figures(front->node, group->number);
-    const struct group_figures figures = known != NULL ? *known : (struct group_figures){0};
+    const struct shard_totals figures = node_shard_totals(front->node, group->number);
     uint32_t leader = node_group_leader(front->node, group->number);
     char text[PLACEMENT_TEXT_SIZE];
     bool moves = group->planned.count > 0 && !placement_same(&group->planned, &group->members);
@@ -38,7 +38,7 @@ static void put_shard(struct front *front, const struct shard_standard *standard
     put_number(out, "leader", leader);
     put_number(out, "bytes", figures.bytes);
     put_number(out, "keys", figures.keys);
-    put_number(out, "ops", figures.ops);
+    put_number(out, "ops", figures.commands_per_s);
     put_members(out, "moving", moves ? &group->planned : &(struct placement_members){0});
     (void)(reply_bulk(out, span_string("prefix")) &&
            reply_bulk(out, key_prefix_span(&directory_shard_of(node_directory(front->node), group->number)->prefix)));

@@ -5,6 +5,7 @@
 #include "front/resp/shards/shards.h"
 #include "node/capabilities.h"
 #include "node/node_repair.h"
+#include "node/node_totals.h"
 #include "service/directory/directory_transfers.h"
 
 bool shard_is_reserved(const struct front *front, uint32_t group)
@@ -91,10 +92,12 @@ static void print_shard(const struct front *front, const struct shard_standard *
         front_print(out, ",\"receiver\":%u", transfer->receiver);
     print_ids(out, "members", members, member_count);
     print_ids(out, "moving", planned, moves ? planned_count : 0);
-    const struct group_figures *figures = node_group_figures(node, group);
-    if (figures != NULL)
-        front_print(out, ",\"bytes\":%llu,\"keys\":%llu,\"ops\":%u", (unsigned long long)figures->bytes,
-                    (unsigned long long)figures->keys, figures->ops);
+    const struct shard_totals totals = node_shard_totals(node, group);
+    if (totals.is_measured)
+        front_print(out, ",\"bytes\":%llu,\"ops\":%llu", (unsigned long long)totals.bytes,
+                    (unsigned long long)totals.commands_per_s);
+    if (totals.is_measured && totals.has_keys)
+        front_print(out, ",\"keys\":%llu", (unsigned long long)totals.keys);
     front_print(out, "}");
 }
 

@@ -19,6 +19,7 @@ struct write {
     uint32_t db;
     struct span key, value;
     int64_t life_ms; /* 0: it does not expire */
+    bool is_part;    /* of an MSET */
 };
 
 static bool read_life(struct span text, int64_t unit_ms, struct write *out)
@@ -40,6 +41,7 @@ static bool next_write(struct span *commands, struct write *out)
     for (size_t i = 0; i < 4 && argument_next(&command.arguments, &words[i]); i++)
         ;
     *out = (struct write){.db = command.flags & KV_FLAG_DATABASE, .key = words[0], .value = words[1]};
+    out->is_part = command.op == OP_MSET;
     if (command.argc == 2)
         return command.op == OP_SET || command.op == OP_MSET;
     if (command.argc == 3 && (command.op == OP_SETEX || command.op == OP_PSETEX)) {
@@ -56,7 +58,9 @@ static bool next_write(struct span *commands, struct write *out)
 static void execute(struct kv *kv, struct span commands, int64_t began_ms)
 {
     struct kv_call call = kv_call_own(kv, 0);
-    for (struct write write; next_write(&commands, &write);) {
+    bool was_part = false;
+    for (struct write write; next_write(&commands, &write); was_part = write.is_part) {
+        kv->figures.commands.updates += !(write.is_part && was_part);
         struct spot spot = kv_store_find(kv, write.db, write.key);
         kv->change_counted = false;
         const char *error = kv_store_put(&call, &spot, write.value,

@@ -246,6 +246,7 @@ bool exclusive_run(struct kv_call *call, const struct tx_step *step, struct tx_p
     uint16_t emptied = preview(call, step, &note);
     if (kv_call_failed(call, kv->meter.end != METER_GOES_ON ? kv->meter.error : NULL) || !kv_answer_fits(call))
         return false;
+    kv->figures.commands.updates += step->count;
     note.flushed |= emptied;
     kv->tx.exclusive = note;
     drafts_drop(kv, part, emptied);

@@ -165,7 +165,9 @@ static void execute_with_room(struct kv_call *call, const struct command *comman
     kv_answer_take_room(call, widens ? kv_room_flags(KV_ROOM_LARGEST) : command->flags);
     if (command->op == OP_XREAD) /* any number of waiters may get the same entries */
         call->built_max = spare_end;
+    const struct service_commands counted = call->kv->figures.commands; /* it has counted when it began to wait */
     kv_execute(call, command);
+    call->kv->figures.commands = counted;
     if (reaches_limit ? command->op != OP_XREAD : command->op == OP_XREADGROUP)
         (void)kv_answer_defer(call);
 }
