@@ -5,36 +5,19 @@
 Leaves screenshots in the build directory. Exit status 77: it cannot run here, and why.
 """
 import contextlib
-import filecmp
 import os
 import pathlib
 import shutil
 import socket
 import subprocess
-import sys
 import tempfile
 
+from support.browser import install_modules, skip
 from support.ports import free_ports
 from support.program import PROGRAM
 
 HERE = pathlib.Path(__file__).resolve().parent / "dashboard"
 WORK = pathlib.Path(os.environ["LOCKSTEP_BUILD"], "dashboard-test")
-
-
-def skip(why):
-    print(f"dashboard_test: skipped: {why}")
-    sys.exit(77)
-
-
-def install():
-    """The scripts are copied to their modules, so that these stay out of the source."""
-    lock = WORK / "package-lock.json"
-    installed = lock.exists() and filecmp.cmp(lock, HERE / lock.name, shallow=False)
-    shutil.copytree(HERE, WORK, dirs_exist_ok=True)
-    shutil.copy(HERE / "../../web/dashboard/dashboard.js", WORK)
-    if not installed and subprocess.call(["npm", "ci", "--no-audit", "--no-fund", "--ignore-scripts"], cwd=WORK) != 0:
-        lock.unlink()
-        skip("npm cannot install playwright-core and eslint")
 
 
 @contextlib.contextmanager
@@ -51,9 +34,10 @@ def up(port, http_port, *options):
 
 def main():
     browser = os.environ.get("LOCKSTEP_CHROMIUM") or shutil.which("chromium")
-    if browser is None or shutil.which("npm") is None:
-        skip("it needs chromium and npm")
-    install()
+    if browser is None:
+        skip("it needs chromium")
+    install_modules(HERE, WORK)
+    shutil.copy(HERE / "../../web/dashboard/dashboard.js", WORK)
     subprocess.run(["node_modules/.bin/eslint", "."], cwd=WORK, check=True)
     port = free_ports(14)
     os.environ.update(LOCKSTEP_REQUIREPASS="sesame", REDISCLI_AUTH="sesame", LOCKSTEP_LOG_SIZE="16mb")

@@ -209,7 +209,10 @@ static json_t *missing_node(const struct visits *visits, const json_t *nodes, co
         snprintf(why, sizeof why, "node %u answers at its address", id_of(visit->node));
     else if (visit != NULL)
         memcpy(why, visit->link.why, sizeof why);
-    return silent_node(id_of(peer), address, figure_holds(peer, "gateway"), why);
+    json_t *node = silent_node(id_of(peer), address, figure_holds(peer, "gateway"), why);
+    if (visit != NULL && cluster_refuses(visit->outcome))
+        json_object_set_new(node, "refuses", json_true());
+    return node;
 }
 
 /* A node that has been cut off or removed may have an old list of peers, so the list comes from the member that has

@@ -97,14 +97,29 @@ json_t *figure_find(const json_t *array, const char *path, uint32_t id)
     return NULL;
 }
 
+/* Does a character begin here that reorders the text behind it, or breaks its line? Those are U+061C, U+200E, U+200F,
+ * U+2028 to U+202E, and U+2066 to U+2069. Returns its size, or 0. */
+static size_t layout_mark_size(const uint8_t *at, size_t size)
+{
+    if (size >= 2 && at[0] == 0xd8 && at[1] == 0x9c)
+        return 2;
+    if (size < 3 || at[0] != 0xe2)
+        return 0;
+    bool directs = at[1] == 0x80 && (at[2] == 0x8e || at[2] == 0x8f || (at[2] >= 0xa8 && at[2] <= 0xae));
+    bool isolates = at[1] == 0x81 && at[2] >= 0xa6 && at[2] <= 0xa9;
+    return directs || isolates ? 3 : 0;
+}
+
 static json_t *escaped(const uint8_t *bytes, size_t size, bool ascii)
 {
     char *text = malloc(4 * size + 1);
-    size_t length = 0;
+    size_t length = 0, mark_end = 0;
     for (size_t i = 0; i < size && text != NULL; i++) {
+        if (i >= mark_end)
+            mark_end = i + layout_mark_size(bytes + i, size - i);
         /* U+0080 to U+009F control terminals too. Half of one is no UTF-8, so all is done again in ASCII. */
         bool controls = bytes[i] < ' ' || bytes[i] == 0x7f || (i > 0 && bytes[i - 1] == 0xc2 && bytes[i] < 0xa0);
-        if (controls || (ascii && bytes[i] > 0x7f))
+        if (controls || i < mark_end || (ascii && bytes[i] > 0x7f))
             length += (size_t)sprintf(text + length, "\\x%02x", bytes[i]);
         else
             text[length++] = (char)bytes[i];

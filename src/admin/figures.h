@@ -33,7 +33,8 @@ json_t *figure_find(const json_t *array, const char *path, uint32_t id);
     for (size_t item##_place = 0; item##_place < json_array_size(array); item##_place++)                               \
         for (json_t *item = json_array_get(array, item##_place); item != NULL; item = NULL)
 
-/* Any bytes as a string that a terminal can show: control characters, and what is no UTF-8, as \xHH. */
+/* Any bytes as a string that a terminal can show. Control characters, marks that change the direction of the text,
+ * and what is no UTF-8 become \xHH. */
 json_t *printable(const char *bytes, size_t size);
 
 /* A text that is built piece by piece. What does not fit is left out. */

@@ -84,6 +84,7 @@ void node_view_read(struct node_view *out, const json_t *root)
     text_of(root, "silent", out->why, sizeof out->why);
     out->reachable = out->why[0] == '\0';
     out->foreign = json_object_get(root, "foreign") != NULL;
+    out->refuses = figure_holds(root, "refuses");
     out->portless = figure_holds(root, "portless");
     out->node = figure_id(root, "node");
     out->pid = (int64_t)number_of(root, "pid");

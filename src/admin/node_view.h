@@ -50,6 +50,7 @@ struct node_view {
     char address[CLUSTER_ADDRESS_SIZE];
     bool reachable;
     bool foreign;                              /* not reachable, because a node of another cluster answers there */
+    bool refuses;                              /* not reachable, because it turns this client away */
     bool portless;                             /* not reachable, because it runs without a port for clients */
     bool denied;                               /* not reachable, because it refuses the login */
     char why[CLUSTER_WHY_SIZE];                /* not reachable: what happened */

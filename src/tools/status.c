@@ -95,6 +95,9 @@ static void print_table(const struct cluster *cluster)
         else if (node->portless)
             table_row(&table, "%" PRIu32 "\t-\tup  %s, so it was not asked (suspected by %s)", node->node, node->why,
                       suspects);
+        else if (node->refuses)
+            table_row(&table, "%" PRIu32 "\t%s\tup  login refused: %s (suspected by %s)", node->node, node->address,
+                      node->why, suspects);
         else if (!node->reachable)
             table_row(&table, "%" PRIu32 "\t%s\tdown  %s (suspected by %s)", node->node,
                       node->address[0] != '\0' ? node->address : "?", node->why, suspects);
@@ -359,6 +362,8 @@ static void print_json(const struct cluster *cluster)
             json_object_set_new(object, "wrong_answers_of", wrong_answers_json(node));
         } else {
             json_object_set_new(object, "why", json_string(node->why));
+            if (node->refuses)
+                json_object_set_new(object, "refuses", json_true());
             if (node->portless)
                 json_object_set_new(object, "portless", json_true());
         }

@@ -5,6 +5,7 @@ const PATIENCE_MS = 10000;
 const TREND_POINTS = 120;
 const CHANGES_MAX = 6;
 const LABELS_MAX = 32;
+const KEY_CHARACTERS_MAX = 64;
 
 const byId = (id) => document.getElementById(id);
 
@@ -56,6 +57,20 @@ function moment(s) {
 const pill = (tone, text, title = "") => element("span", { className: `pill ${tone}`, title }, text);
 const empty = (text) => element("p", { className: "empty" }, text);
 
+const note = (text) => element("p", { className: "note" }, text);
+
+// What a client has chosen may be in a script that runs from right to left. That must not reorder its neighbours.
+const isolated = (text, title = "") => element("bdi", { dir: "ltr", title }, text);
+const words = (text) => text.split(/( +)/).map((word) => (/^[ -~]*$/.test(word) ? word : isolated(word)));
+
+// Long keys often differ only at their ends, so the middle is left out.
+function keyLabel(key) {
+  const characters = [...key];
+  const half = KEY_CHARACTERS_MAX / 2;
+  if (characters.length <= KEY_CHARACTERS_MAX) return isolated(key, key);
+  return isolated([...characters.slice(0, half), "…", ...characters.slice(-half)].join(""), key);
+}
+
 // `columns` has a function of the row for each title.
 function table(rows, whenEmpty, columns) {
   if (rows.length === 0) return empty(whenEmpty);
@@ -99,10 +114,12 @@ const ROLE_HINTS = {
   replica: "a read replica, which has no vote in any group",
 };
 
+const drainPill = ({ drain }) => (drain ? pill("warning", drain.match(/drain\w+/)[0], drain) : "");
+
 function memberCard(member, { findings, groups }) {
   const className = findings.find(({ node, name }) => node === member.node && name !== "no-quorum")?.severity ?? "";
   const role = pill(groups[0]?.leader === member.node ? "leads" : "", member.role, ROLE_HINTS[member.role]);
-  const head = element("h2", {}, `node ${member.node}`, element("small", {}, member.address), role);
+  const head = element("h2", {}, `node ${member.node}`, element("small", {}, member.address), role, drainPill(member));
   return element("article", { className }, head, ...(member.silent ? [empty(member.silent)] : memberFigures(member)));
 }
 
@@ -153,8 +170,9 @@ function groupTable(groups) {
     name: (group) => element("b", {}, group.name),
     protocol: (group) => group.protocol,
     leader: (group) => (group.leader ? pill("leads", `node ${group.leader}`) : "none"),
-    "voting nodes": ({ voting, members }) => {
-      const share = ` (${voting.split(",").filter(Boolean).length} of ${members})`;
+    "voting nodes": ({ voting, members, unexamined }) => {
+      const unknown = unexamined.length === 0 ? "" : `; node ${unexamined} not asked`;
+      const share = ` (${voting.split(",").filter(Boolean).length} of ${members}${unknown})`;
       return element("span", {}, voting, element("small", {}, share));
     },
     term: (group) => count(group.term),
@@ -202,8 +220,9 @@ function copyOn(node, { members, moving, leader, replicas, unfit }, isUp) {
   return node === leader ? { class: "leads", hint: "the leader" } : { class: "copy", hint: "a copy" };
 }
 
-function nodeRow(shards, { node, zone, state, bytes: used, capacity }) {
+function nodeRow(shards, { node, zone, state, drain, bytes: used, capacity }) {
   const name = element("span", {}, element("b", {}, `node ${node}`), " ", element("small", {}, zone));
+  name.append(" ", drainPill({ drain }));
   const meter = element("meter", { max: capacity, low: 0.7 * capacity, high: 0.8 * capacity, optimum: 0, value: used });
   const memory = element("span", {}, meter, " ", element("small", {}, `${bytes(used)} of ${bytes(capacity)}`));
   const copies = strip(shards, (shard) => copyOn(node, shard, state === "up"));
@@ -211,7 +230,7 @@ function nodeRow(shards, { node, zone, state, bytes: used, capacity }) {
   return [name, state === "up" ? memory : element("span", {}, pill("critical", state)), copies];
 }
 
-function shardMap(shards, { automatic, nodes }) {
+function shardMap(shards, { automatic, stale, nodes }) {
   const middle = (place) => `${(100 * (place + 0.43)) / shards.length}%`;
   const label = ({ group }, place) => shape("text", { x: middle(place), y: "75%" }, group);
   const mode = automatic ? "" : pill("warning", "balancing is paused");
@@ -222,7 +241,7 @@ function shardMap(shards, { automatic, nodes }) {
   const byZone = nodes.toSorted((one, other) => one.zone.localeCompare(other.zone) || one.node - other.node);
   return [
     element("small", {}, `${count(shards.length)} in the order of slots`),
-    element("span", {}, mode),
+    element("span", {}, stale ? pill("critical", "old figures: the group default does not serve") : mode),
     shape("svg", {}, ...(shards.length > LABELS_MAX ? [] : shards.map(label))),
     ...barRow(shards, "data", "bytes", bytes),
     ...barRow(shards, "commands a second", "ops", count),
@@ -235,7 +254,7 @@ function shardMap(shards, { automatic, nodes }) {
 let earlierShards = new Map();
 let finished = [];
 
-function changeLines(shards) {
+function changeLines(shards, nodes) {
   const time = new Date().toLocaleTimeString();
   for (const { name, members, last_slot, prefix } of shards) {
     const before = earlierShards.get(name);
@@ -256,12 +275,13 @@ function changeLines(shards) {
   const changing = shards.filter(({ state }) => state !== "ok" && state !== "degraded");
   const running = changing.map((shard) => ["now", `${shard.name} is ${doing(shard)}`]);
   const line = ([when, what]) => element("p", {}, element("small", {}, when), " ", what);
-  return [...running, ...finished].slice(0, CHANGES_MAX).map(line);
+  const drains = nodes.filter(({ drain }) => drain).map(({ drain }) => ["now", drain]);
+  return [...drains, ...running, ...finished].slice(0, CHANGES_MAX).map(line);
 }
 
 // A shard's size is drawn as a share of the largest one's.
 function shardTable(shards, members) {
-  const silent = new Set(members.filter((member) => member.silent).map((member) => member.node));
+  const silent = new Set(members.filter((member) => !member.up).map((member) => member.node));
   const max = Math.max(1, ...shards.map((shard) => shard.bytes ?? 0));
   const copy = (shard, node) => {
     if (!shard.members.includes(node)) return pill("warning", `→ ${node}`, "a copy is moving here");
@@ -272,7 +292,7 @@ function shardTable(shards, members) {
   const nodesOf = (shard) => [...new Set([...shard.members, ...shard.moving])];
   return table(shards, "", {
     name: (shard) => element("b", {}, shard.name),
-    slots: (shard) => (shard.prefix ? `${shard.prefix}*` : `${shard.first_slot}–${shard.last_slot}`),
+    slots: (shard) => (shard.prefix ? isolated(`${shard.prefix}*`) : `${shard.first_slot}–${shard.last_slot}`),
     nodes: (shard) => element("span", {}, ...nodesOf(shard).flatMap((node) => [copy(shard, node), " "])),
     keys: (shard) => count(shard.keys),
     data: (shard) => element("span", {}, element("meter", { max, value: shard.bytes ?? 0 }), " ", bytes(shard.bytes)),
@@ -305,13 +325,13 @@ function slowTable(commands) {
     node: (slow) => slow.node,
     took: (slow) => duration(slow.took_us),
     client: (slow) => slow.client,
-    command: (slow) => element("code", {}, slow.command),
+    command: (slow) => element("code", {}, ...words(slow.command)),
   });
 }
 
 function queueTable(queues) {
   return table(queues, "", {
-    key: (queue) => element("b", {}, queue.key),
+    key: (queue) => element("b", {}, keyLabel(queue.key)),
     database: (queue) => queue.db,
     ready: (queue) => count(queue.ready),
     age: (queue) => (queue.ready > 0 ? age(queue.age / 1000) : "–"),
@@ -339,22 +359,23 @@ function showVerdict(tone, text) {
 }
 
 function show(overview) {
-  const { findings, queues, shards = [] } = overview;
+  const { findings, members, queues, slow, slow_unread, queues_unread, shards = [] } = overview;
   const cards = gatherFindings(findings);
-  byId("queues").parentElement.hidden = queues.length === 0;
+  byId("queues").parentElement.hidden = queues.length === 0 && !members.some((member) => member.queues_unread);
   for (const id of ["map", "shards"]) byId(id).parentElement.hidden = shards.length === 0;
   const shardNames = new Set(shards.map(({ name }) => name));
+  const queueNotes = [overview.queues_more, ...queues_unread].filter(Boolean);
   const parts = {
     cluster: [new Text(overview.cluster)],
     findings: cards.map(findingCard),
-    members: overview.members.map((member) => memberCard(member, overview)),
+    members: members.map((member) => memberCard(member, overview)),
     map: shards.length === 0 ? [] : shardMap(shards, overview.balancer),
-    changes: changeLines(shards),
-    shards: shards.length === 0 ? [] : [shardTable(shards, overview.members)],
+    changes: changeLines(shards, members),
+    shards: shards.length === 0 ? [] : [shardTable(shards, members)],
     groups: [groupTable(overview.groups.filter(({ name }) => !shardNames.has(name)))],
-    queues: [queueTable(queues)],
+    queues: [...(queues.length === 0 ? [] : [queueTable(queues)]), ...queueNotes.map(note)],
     links: [linkTable(overview.links)],
-    slow: [slowTable(overview.slow)],
+    slow: [...(slow.length === 0 && slow_unread.length > 0 ? [] : [slowTable(slow)]), ...slow_unread.map(note)],
     doubts: [doubtTable(overview.doubts)],
   };
   for (const [id, children] of Object.entries(parts)) update(byId(id), children);
@@ -362,10 +383,12 @@ function show(overview) {
   else showVerdict(findings[0].severity, cards.length === 1 ? "1 finding" : `${cards.length} findings`);
 }
 
-function showTrouble(text) {
+const TROUBLES = { 401: "login refused", 403: "not allowed", 429: "busy" };
+
+function showTrouble(text, status) {
   Object.assign(byId("trouble"), { hidden: !text, textContent: text });
   document.querySelector("main").classList.toggle("stale", Boolean(text));
-  if (text) showVerdict("critical", "no answer");
+  if (text) showVerdict("critical", TROUBLES[status] ?? "no answer");
 }
 
 // False: to ask again would only bring up the browser's question for the password again.
@@ -375,7 +398,7 @@ async function look() {
     const address = new URL("overview", location.origin + location.pathname);
     const response = await fetch(address, { signal: AbortSignal.timeout(PATIENCE_MS) });
     if (response.ok) show(await response.json());
-    showTrouble(response.ok ? "" : await response.text());
+    showTrouble(response.ok ? "" : await response.text(), response.status);
     return response.status !== 401;
   } catch (error) {
     showTrouble(`This node does not answer (${error.message}), so the figures are old. Try another node's dashboard.`);

@@ -81,7 +81,7 @@ static struct standing standing_of(const json_t *nodes, const json_t *node)
 /* One connection alone does not tell which end is at fault, unless that end does not answer either. */
 static bool is_gray(const json_t *node, const struct standing *standing)
 {
-    return standing->good == 0 && standing->connected >= (survey_answered(node) ? 2u : 1u);
+    return standing->good == 0 && standing->connected >= (survey_finds_up(node) ? 2u : 1u);
 }
 
 bool node_is_down(const json_t *nodes, uint32_t id)
@@ -143,6 +143,13 @@ static bool needs_successor(const struct exam *exam, uint32_t id)
 static bool add_refusal(const struct exam *exam, const json_t *node, uint32_t id)
 {
     static const char refused[] = "refused the connection";
+    if (figure_holds(node, "refuses")) {
+        (void)finding_add(exam, FINDING_DOWN, id,
+                          "%s %u runs, but is not connected to the others, and refuses the login: %s\n"
+                          "Give it the same password and TLS settings as the others. Its log says why it is apart.",
+                          kind_of(node), id, figure_text(node, "silent"));
+        return true;
+    }
     bool unknown = figure_text(node, "address")[0] == '\0';
     bool distrust = strstr(figure_text(node, "silent"), "certificate") != NULL;
     FOR_EACH (other, unknown || distrust ? exam->nodes : NULL) {
@@ -270,6 +277,13 @@ static void add_not_asked(const struct exam *exam, const json_t *node, uint32_t 
                           "node %u is connected to the others, but could not be examined: %s\n"
                           "If it is to be examined, let its program set options.listen.",
                           id, figure_text(node, "silent"));
+        return;
+    }
+    if (figure_holds(node, "refuses")) {
+        (void)finding_add(exam, FINDING_NOT_ASKED, id,
+                          "%s %u is connected to the others, but refuses the login: %s\n"
+                          "See that it takes the same login as the others, and has room for another connection.",
+                          kind_of(node), id, figure_text(node, "silent"));
         return;
     }
     struct advice advice = {exam,

@@ -6,8 +6,10 @@
 #include <string.h>
 
 #include "tools/watch/findings.h"
+#include "tools/watch/quorums.h"
 #include "tools/watch/shard_rows.h"
 #include "tools/watch/survey.h"
+#include "tools/watch/tally.h"
 
 enum { SLOW_MAX = 10, QUEUES_MAX = 20 };
 
@@ -32,17 +34,18 @@ static json_t *add_row(json_t *rows, const json_t *from, const struct pick *pick
 static const char *role_of(const json_t *node)
 {
     if (!survey_answered(node))
-        return "no answer";
+        return figure_holds(node, "refuses") ? "login refused" : survey_finds_up(node) ? "not asked" : "no answer";
     return figure_holds(node, "gateway") ? "gateway"
                                          : figure_text(json_array_get(figure_at(node, "groups"), 0), "role");
 }
 
-static void add_member(json_t *rows, const json_t *node)
+static void add_member(json_t *rows, const json_t *node, const json_t *balancer)
 {
     static const struct pick picks[] = {
         {"node", "node"},
         {"address", "address"},
         {"silent", "silent"},
+        {"queues_unread", "queues_unread"},
         {"version", "version"},
         {"uptime_ms", "uptime_ms"},
         {"clients", "info.connected_clients"},
@@ -55,6 +58,9 @@ static void add_member(json_t *rows, const json_t *node)
     };
     json_t *row = add_row(rows, node, picks);
     json_object_set_new(row, "role", printable(role_of(node), strlen(role_of(node))));
+    json_object_set_new(row, "up", json_boolean(survey_finds_up(node)));
+    json_object_set(row, "drain",
+                    figure_at(figure_find(figure_at(balancer, "nodes"), "node", figure_id(node, "node")), "drain"));
     if (!figure_holds(row, "write_worst_us"))
         json_object_del(row, "write_worst_us");
 }
@@ -76,6 +82,18 @@ static bool knows_better(const json_t *member, const json_t *other)
     return figure(member, by) > figure(other, by);
 }
 
+/* Those that run, but do not tell whether they vote. */
+static json_t *unexamined_members(const json_t *nodes, const json_t *group)
+{
+    json_t *ids = json_array();
+    FOR_EACH (id, figure_at(group, "member_ids")) {
+        const json_t *node = figure_find(nodes, "node", id_in(id));
+        if (!survey_answered(node) && survey_finds_up(node))
+            json_array_append_new(ids, json_integer(id_in(id)));
+    }
+    return ids;
+}
+
 static void add_group(json_t *rows, const json_t *nodes, const json_t *best)
 {
     static const struct pick picks[] = {
@@ -94,10 +112,20 @@ static void add_group(json_t *rows, const json_t *nodes, const json_t *best)
     }
     json_t *row = add_row(rows, best, picks);
     json_object_set_new(row, "voting", json_string(voting));
+    json_object_set_new(row, "unexamined", unexamined_members(nodes, best));
     const json_t *leader = figure_find(nodes, "node", figure_id(best, "leader"));
-    bool only_remembered = !figure_holds(best, "voter") && leader != NULL && !survey_answered(leader);
+    bool only_remembered = !figure_holds(best, "voter") && leader != NULL && !survey_finds_up(leader);
     if (!figure_holds(best, "leader") || only_remembered || figure(best, "ordered") == 0)
         json_object_del(row, "leader");
+}
+
+/* The new shard of a split is not listed until the split has ended. Until then its keys count for the giver. */
+static bool is_part_of_split(const json_t *nodes, const json_t *group)
+{
+    const json_t *shards = shards_listed(nodes);
+    uint32_t number = figure_id(group, "group");
+    return number != 0 && figure_find(shards, "receiver", number) != NULL &&
+           figure_find(shards, "group", number) == NULL;
 }
 
 static void add_link(json_t *rows, const json_t *node, const json_t *peer)
@@ -152,50 +180,96 @@ static bool is_more_urgent(const json_t *queue, const json_t *other)
     return strcmp(figure_text(queue, "key"), figure_text(other, "key")) < 0;
 }
 
-/* Several nodes have a copy of each queue. The first that lists it is believed. */
-static json_t *queue_rows_of(const json_t *nodes)
+static bool has_failed_read(const json_t *node)
+{
+    FOR_EACH (group, figure_at(node, "groups"))
+        if (figure_at(group, "read_failure") != NULL)
+            return true;
+    return false;
+}
+
+static void add_queues(json_t *rows, json_t *seen, const json_t *node)
+{
+    FOR_EACH (queue, figure_at(node, "queues")) {
+        struct phrase name = phrase_of("%u %s", figure_id(queue, "db"), figure_text(queue, "key"));
+        if (json_object_get(seen, name.text) != NULL)
+            continue;
+        json_object_set_new_nocheck(seen, name.text, json_true());
+        size_t place = json_array_size(rows);
+        while (place > 0 && is_more_urgent(queue, json_array_get(rows, place - 1)))
+            place--;
+        json_array_insert(rows, place, queue);
+        json_array_remove(rows, QUEUES_MAX);
+    }
+}
+
+/* Several nodes have a copy of each queue. The first that lists it is believed, but a node whose reads fail may have
+ * old copies, so it comes last. */
+static void set_queues(json_t *overview, const json_t *nodes)
 {
     json_t *rows = json_array(), *seen = json_object();
-    FOR_EACH (node, nodes) {
-        FOR_EACH (queue, figure_at(node, "queues")) {
-            struct phrase name = phrase_of("%u %s", figure_id(queue, "db"), figure_text(queue, "key"));
-            if (json_object_get(seen, name.text) != NULL)
-                continue;
-            json_object_set_new_nocheck(seen, name.text, json_true());
-            size_t place = json_array_size(rows);
-            while (place > 0 && is_more_urgent(queue, json_array_get(rows, place - 1)))
-                place--;
-            json_array_insert(rows, place, queue);
-            json_array_remove(rows, QUEUES_MAX);
+    bool is_cut = false;
+    for (int failed = 0; failed <= 1; failed++)
+        FOR_EACH (node, nodes) {
+            is_cut |= figure_holds(node, "queues_cut");
+            if (has_failed_read(node) == failed)
+                add_queues(rows, seen, node);
         }
-    }
+    size_t count = json_object_size(seen);
+    struct phrase more = {""};
+    if (count > QUEUES_MAX)
+        more = phrase_of("and %s%zu more%s", is_cut ? "at least " : "", count - QUEUES_MAX,
+                         is_cut ? "; QUEUE.LIST shows up to 1000 of each node" : "; QUEUE.LIST shows them");
+    json_object_set_new(overview, "queues", rows);
+    json_object_set_new(overview, "queue_count", json_integer((json_int_t)count));
+    json_object_set_new(overview, "queues_more", json_string(more.text));
     json_decref(seen);
-    return rows;
+}
+
+/* Sentences that say at which nodes a list could not be read, and why. */
+static json_t *unread_lists(const json_t *nodes, const char *field, const char *list, bool with_silent)
+{
+    json_t *sentences = json_array(), *tally = json_object();
+    FOR_EACH (node, nodes) {
+        const char *why = survey_answered(node) ? figure_text(node, field) : with_silent ? role_of(node) : "";
+        if (why[0] != '\0')
+            tally_add(tally, why, figure_at(node, "node"));
+    }
+    TALLY_EACH (why, ids, tally)
+        json_array_append_new(sentences,
+                              json_sprintf("%s of %s could not be read: %s", list, tally_nodes(ids).text, why));
+    json_decref(tally);
+    return sentences;
 }
 
 json_t *overview_of(const json_t *nodes)
 {
     json_t *members = json_array(), *groups = json_array(), *links = json_array();
-    json_t *doubts = json_array(), *slow = json_array();
+    json_t *doubts = json_array(), *slow = json_array(), *balancer = shard_balancer_of(nodes);
     const char *cluster = "";
     FOR_EACH (node, nodes) {
         if (survey_answered(node))
             cluster = figure_text(node, "cluster");
-        add_member(members, node);
+        add_member(members, node, balancer);
         add_doubts(doubts, node);
         FOR_EACH (command, figure_at(node, "slow"))
             add_slow(slow, command);
         if (figure_holds(node, "gateway"))
             continue;
         FOR_EACH (group, figure_at(node, "groups"))
-            if (figure_find(groups, "group", figure_id(group, "group")) == NULL)
+            if (figure_find(groups, "group", figure_id(group, "group")) == NULL && !is_part_of_split(nodes, group))
                 add_group(groups, nodes, group);
         FOR_EACH (peer, figure_at(node, "peers"))
             if (!figure_holds(peer, "gateway"))
                 add_link(links, node, peer);
     }
-    return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "cluster",
-                     printable(cluster, strlen(cluster)), "findings", findings_of(nodes), "members", members, "groups",
-                     groups, "links", links, "doubts", doubts, "slow", slow, "shards", shard_rows_of(nodes), "balancer",
-                     shard_balancer_of(nodes), "queues", queue_rows_of(nodes));
+    json_t *overview = json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "cluster",
+                                 printable(cluster, strlen(cluster)), "findings", findings_of(nodes), "members",
+                                 members, "groups", groups, "links", links, "doubts", doubts, "slow", slow, "shards",
+                                 shard_rows_of(nodes), "balancer", balancer);
+    set_queues(overview, nodes);
+    json_object_set_new(overview, "slow_unread", unread_lists(nodes, "slow_unread", "The slow log", true));
+    json_object_set_new(overview, "queues_unread",
+                        unread_lists(nodes, "queues_unread", "The queues", figure_holds(overview, "queue_count")));
+    return overview;
 }

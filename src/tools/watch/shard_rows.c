@@ -43,7 +43,7 @@ static void copy_numbers(json_t *row, const json_t *from, const char *const *nam
 static bool is_silent(const json_t *nodes, uint32_t id)
 {
     const json_t *node = figure_find(nodes, "node", id);
-    return node != NULL && !survey_answered(node);
+    return node != NULL && !survey_finds_up(node);
 }
 
 /* A node that has no vote in a shard remembers its last leader, however long that has been gone. So the voters that
@@ -130,6 +130,17 @@ json_t *shard_rows_of(const json_t *nodes)
     return rows;
 }
 
+/* A sentence about a node that the operator has drained. */
+static json_t *drain_of(const json_t *nodes, uint32_t id)
+{
+    unsigned copies = 0;
+    FOR_EACH (shard, shards_listed(nodes))
+        copies += ids_have(figure_at(shard, "members"), id);
+    if (copies == 0)
+        return json_sprintf("node %u is drained, and holds no shard", id);
+    return json_sprintf("node %u is draining, and still holds %u shard%s", id, copies, copies == 1 ? "" : "s");
+}
+
 json_t *shard_balancer_of(const json_t *nodes)
 {
     const json_t *balancer = figure_at(best_informed(nodes), "balancer");
@@ -143,10 +154,17 @@ json_t *shard_balancer_of(const json_t *nodes)
                                 printable(state, strlen(state)));
         copy_numbers(row, node, (const char *const[]){"node", "bytes", "capacity", NULL});
         json_object_set_new(row, "drained", json_boolean(figure_holds(node, "drained")));
+        if (figure_holds(node, "drained"))
+            json_object_set_new(row, "drain", drain_of(nodes, figure_id(node, "node")));
         json_array_append_new(rows, row);
     }
-    return json_pack("{s:b, s:I, s:o}", "automatic", figure_holds(balancer, "automatic"), "copies",
-                     (json_int_t)figure_id(balancer, "copies"), "nodes", rows);
+    bool is_stale = balancer != NULL;
+    FOR_EACH (node, nodes) {
+        const json_t *first = figure_find(figure_at(node, "groups"), "group", 0);
+        is_stale &= !figure_holds(first, "leader") || figure_at(first, "read_failure") != NULL;
+    }
+    return json_pack("{s:b, s:b, s:I, s:o}", "automatic", figure_holds(balancer, "automatic"), "stale", is_stale,
+                     "copies", (json_int_t)figure_id(balancer, "copies"), "nodes", rows);
 }
 
 /* Where not all rows fit, those that are not `ok` come first, and then the busiest. */

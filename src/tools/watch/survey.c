@@ -7,6 +7,7 @@
 #include "tools/watch/quorums.h"
 
 enum { COMMAND_SIZE_MAX = 200, READ_PATIENCE_MS = 1000, PAUSE_MS_MAX = 64 };
+enum { QUEUES_LISTED_MAX = 1000 }; /* the limit of QUEUE.LIST */
 
 static json_t *words_joined(const struct resp_value *words)
 {
@@ -185,6 +186,14 @@ void survey_complete(const json_t *nodes)
                 json_object_set_new(group, "member_ids", members_by_claim(nodes, group));
 }
 
+/* A user who may not see commands or queues still sees the rest. */
+static void ask_list(struct cluster_link *link, const char *const *words, struct resp_value *out, json_t *node,
+                     const char *unread)
+{
+    if (cluster_ask(link, words, out) != CLUSTER_OK)
+        json_object_set_new(node, unread, json_string(link->error[0] != '\0' ? link->error : link->why));
+}
+
 enum cluster_outcome survey_node(struct cluster_link *link, json_t **out)
 {
     struct resp_value info, log, queues;
@@ -196,9 +205,9 @@ enum cluster_outcome survey_node(struct cluster_link *link, json_t **out)
         *out = NULL;
         return outcome;
     }
-    /* A user who may not see commands or queues still sees the rest. */
-    (void)cluster_ask(link, (const char *const[]){"SLOWLOG", "GET", NULL}, &log);
-    (void)cluster_ask(link, (const char *const[]){"QUEUE.LIST", NULL}, &queues);
+    ask_list(link, (const char *const[]){"SLOWLOG", "GET", NULL}, &log, *out, "slow_unread");
+    ask_list(link, (const char *const[]){"QUEUE.LIST", NULL}, &queues, *out, "queues_unread");
+    json_object_set_new(*out, "queues_cut", json_boolean(queues.count >= QUEUES_LISTED_MAX));
     figures_add_info(*out, info.text != NULL ? info.text : "");
     json_object_set_new(*out, "slow", slow_commands(&log, figure_id(*out, "node")));
     json_object_set_new(*out, "queues", queues_listed(&queues));

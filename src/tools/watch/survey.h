@@ -15,7 +15,9 @@ enum cluster_outcome survey_member(struct cluster_link *link, json_t **out);
  * Clears "connected" of the dormant peers that do not answer, if the survey shows that nobody can hear them. */
 void survey_complete(const json_t *nodes);
 
-/* A cluster_reader: the same as survey_member, with the node's "info", its "slow" commands and its "queues". */
+/* A cluster_reader: the same as survey_member, with the node's "info", its "slow" commands and its "queues". If
+ * one of those lists could not be read, "slow_unread" or "queues_unread" says why. "queues_cut" is true if the node may
+ * have more queues than it lists. */
 enum cluster_outcome survey_node(struct cluster_link *link, json_t **out);
 
 /* The directory of a node's "disk" or of a side of its "mirror". An older release tells it only as it was given. */
@@ -34,6 +36,12 @@ static inline const char *data_path(const json_t *node)
 static inline bool survey_answered(const json_t *node)
 {
     return node != NULL && figure_at(node, "silent") == NULL;
+}
+
+/* It runs, even if it could not be examined. */
+static inline bool survey_finds_up(const json_t *node)
+{
+    return survey_answered(node) || figure_holds(node, "refuses") || figure_holds(node, "portless");
 }
 
 static inline bool holds_data(const json_t *node)

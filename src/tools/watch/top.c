@@ -41,6 +41,11 @@ static struct amount time_of_day(double seconds)
     return amount;
 }
 
+static struct amount amount_of_ms(double ms)
+{
+    return amount_of_us(1000 * ms);
+}
+
 /* clang-format off */
 static const struct column members[COLUMNS_MAX] = {
     {"NODE", "node", amount_of_count}, {"ADDRESS", "address", NULL}, {"ROLE", "role", NULL},
@@ -57,6 +62,10 @@ static const struct column doubts[COLUMNS_MAX] = {
 static const struct column slow[COLUMNS_MAX] = {
     {"NODE", "node", amount_of_count}, {"WHEN", "time_s", time_of_day}, {"TOOK", "took_us", amount_of_us},
     {"SLOW COMMAND", "command", NULL}};
+static const struct column queues[COLUMNS_MAX] = {
+    {"DB", "db", amount_of_count}, {"READY", "ready", amount_of_count}, {"AGE", "age", amount_of_ms},
+    {"DELAYED", "delayed", amount_of_count}, {"LEASED", "leased", amount_of_count}, {"DEAD", "dead", amount_of_count},
+    {"WAITING", "waiting", amount_of_count}, {"QUEUE", "key", NULL}};
 /* clang-format on */
 
 /* Of no row: the title. */
@@ -117,6 +126,12 @@ static void print_links(FILE *out, const json_t *links)
     putc('\n', out);
 }
 
+static void print_sentence(FILE *out, const json_t *sentence)
+{
+    if (json_string_length(sentence) > 0)
+        fprintf(out, "%s\n", json_string_value(sentence));
+}
+
 static void print_overview(FILE *out, const json_t *overview)
 {
     const json_t *findings = figure_at(overview, "findings");
@@ -126,7 +141,11 @@ static void print_overview(FILE *out, const json_t *overview)
     FOR_EACH (finding, findings)
         terminal_finding(out, finding);
     print_table(out, members, figure_at(overview, "members"));
+    FOR_EACH (member, figure_at(overview, "members"))
+        print_sentence(out, figure_at(member, "drain"));
     shard_rows_print(out, figure_at(overview, "shards"), ROWS_MAX);
+    if (figure_holds(overview, "balancer.stale"))
+        fputs("The figures of the shards are old, because the group default does not serve.\n", out);
     json_t *others = json_array();
     FOR_EACH (group, figure_at(overview, "groups"))
         if (figure_find(figure_at(overview, "shards"), "group", figure_id(group, "group")) == NULL)
@@ -136,6 +155,12 @@ static void print_overview(FILE *out, const json_t *overview)
     print_links(out, figure_at(overview, "links"));
     print_table(out, doubts, figure_at(overview, "doubts"));
     print_table(out, slow, figure_at(overview, "slow"));
+    FOR_EACH (sentence, figure_at(overview, "slow_unread"))
+        print_sentence(out, sentence);
+    print_table(out, queues, figure_at(overview, "queues"));
+    print_sentence(out, figure_at(overview, "queues_more"));
+    FOR_EACH (sentence, figure_at(overview, "queues_unread"))
+        print_sentence(out, sentence);
 }
 
 /* ---- the screen ---- */
@@ -230,10 +255,13 @@ static json_t *survey_again(json_t *nodes)
         FOR_EACH (node, nodes) {
             char why[CLUSTER_WHY_SIZE];
             const char *address = figure_text(node, "address");
-            if (fresh == NULL && survey_answered(node) == answered &&
-                cluster_survey(login, address, survey_node, &fresh, why) != CLUSTER_OK)
-                json_array_append_new(silent, json_pack("{s:O, s:s, s:o}", "node", figure_at(node, "node"), "address",
-                                                        address, "silent", printable(why, strlen(why))));
+            if (fresh != NULL || survey_answered(node) != answered)
+                continue;
+            enum cluster_outcome outcome = cluster_survey(login, address, survey_node, &fresh, why);
+            if (outcome != CLUSTER_OK)
+                json_array_append_new(silent, json_pack("{s:O, s:s, s:o, s:b}", "node", figure_at(node, "node"),
+                                                        "address", address, "silent", printable(why, strlen(why)),
+                                                        "refuses", cluster_refuses(outcome)));
         }
     json_decref(nodes);
     if (fresh == NULL)

@@ -1,4 +1,5 @@
 /* The figures of queues: QUEUE.INFO of one, and QUEUE_SURVEY of a group's, for the dashboard. */
+#include "base/crc32c.h"
 #include "service/kv/queue/kv_queue.h"
 #include "service/kv/shard/kv_shard.h"
 #include "service/kv/wait/kv_waiter.h"
@@ -35,10 +36,32 @@ void kv_queue_info(struct kv_call *call)
         answer_figures(call, &queue);
 }
 
+/* The middle of a long key is replaced by a checksum, so that keys which differ only there can still be told apart. */
+static void answer_key(struct kv_call *call, struct span key)
+{
+    enum { SHOWN_MAX = 256, END_SIZE = 120, CHARACTER_SIZE_MAX = 4 };
+    if (key.size <= SHOWN_MAX) {
+        kv_call_bulk(call, key);
+        return;
+    }
+    size_t head = END_SIZE, tail = END_SIZE;
+    while (head > END_SIZE - CHARACTER_SIZE_MAX && (key.data[head] & 0xc0) == 0x80) /* not within a character */
+        head--;
+    while (tail > END_SIZE - CHARACTER_SIZE_MAX && (key.data[key.size - tail] & 0xc0) == 0x80)
+        tail--;
+    char shown[SHOWN_MAX], middle[] = "...01234567...";
+    uint32_t sum = crc32c(0, key.data, key.size);
+    for (char *digit = middle + sizeof "..." - 1; *digit != '.'; digit++, sum <<= 4)
+        *digit = "0123456789abcdef"[sum >> 28];
+    memcpy(shown, key.data, head);
+    memcpy(shown + head, middle, sizeof middle - 1);
+    memcpy(shown + head + sizeof middle - 1, key.data + key.size - tail, tail);
+    kv_call_bulk(call, span_of(shown, head + sizeof middle - 1 + tail));
+}
+
 /* False: that queue has expired, or belongs to another shard. */
 static bool survey_one(struct kv_call *call, uint32_t db, uint64_t hash)
 {
-    enum { KEY_SHOWN_MAX = 256 };
     struct kv *kv = call->kv;
     struct table_cursor cursor;
     kv_table_seek(kv->databases[db]->table, hash, &cursor);
@@ -49,7 +72,7 @@ static bool survey_one(struct kv_call *call, uint32_t db, uint64_t hash)
     struct kv_value queue = kv_value_at(kv, &spot, TYPE_QUEUE);
     kv_call_array(call, 3);
     kv_call_count(call, db);
-    kv_call_bulk(call, span_of(spot.key.data, spot.key.size < KEY_SHOWN_MAX ? spot.key.size : KEY_SHOWN_MAX));
+    answer_key(call, spot.key);
     answer_figures(call, &queue);
     return true;
 }
