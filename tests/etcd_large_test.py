@@ -79,6 +79,17 @@ def check_ranges(client, port, kvs):
         assert reply["responses"][0]["response_range"]["kvs"] == [as_json(kv) for kv in kvs]
 
 
+def check_compares(client, kvs):
+    """No key has the first value. The others are those of a key in the first step and of one in the last."""
+    def differs(value):
+        return ALL | {"target": 3, "result": 3, "value": value}
+    for value, holds in (bytes(400), True), (kvs[0]["value"], False), (kvs[-1]["value"], False):
+        for operation in {"range": {"key": b"other"}}, {"delete": {"key": b"none"}}:
+            nested = {"txn": {"compare": [{"key": b"none"}, differs(value)], "success": [operation]}}
+            reply = client("Txn", compare=[differs(bytes(401))], success=[nested])
+            assert ("succeeded" in reply["responses"][0]["txn"]) == holds, reply
+
+
 def watch(client, **create):
     stream = client.stream("Watch", create=create)
     assert stream.hear()["created"]
@@ -157,6 +168,7 @@ def main():
         with Client(port) as client:
             kvs = fill(client)
             check_ranges(client, port, kvs)
+            check_compares(client, kvs)
             check_deletion(client, port, kvs, lambda: delete_between_reads(client, kvs))
             client("LeaseGrant", id=LEASE, ttl=3600)
             leased = fill(client, LEASE)

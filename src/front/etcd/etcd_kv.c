@@ -1,5 +1,6 @@
 /* The methods of KV. Each request becomes one command of the name service, which makes all checks. */
 #include "front/etcd/etcd_front.h"
+#include "front/etcd/long_compare.h"
 #include "front/etcd/long_read.h"
 #include "service/names/names_request.h"
 
@@ -7,6 +8,7 @@
 
 struct composing {
     struct names_writer writer;
+    struct names_writer ranges;      /* the compares that have an end */
     bool linearizable, serializable; /* there is a Range of that kind */
     bool has_empty_operation;
 };
@@ -60,6 +62,8 @@ static void compose_compare(struct composing *composing, const Etcdserverpb__Com
     else if (has_operand)
         compare.number = request->version; /* all numbers of the union lie in one place */
     names_write_compare(&composing->writer, &compare);
+    if (compare.end.size > 0)
+        names_write_compare(&composing->ranges, &compare);
 }
 
 static void compose_txn(struct composing *composing, const Etcdserverpb__TxnRequest *request)
@@ -188,7 +192,8 @@ static void respond_to_update(struct etcd_call *call, struct names_answer *answe
 
 static void take_operation(struct etcd_call *call, const ProtobufCMessage *request)
 {
-    struct composing composing = {.writer = names_begin_kv(&call->front->command)};
+    struct buffer ranges = {.heap = call->front->access.heap};
+    struct composing composing = {.writer = names_begin_kv(&call->front->command), .ranges.out = &ranges};
     size_t operations = request->descriptor == &etcdserverpb__txn_request__descriptor
                             ? operations_of((const void *)request)
                             : 0;
@@ -203,15 +208,18 @@ static void take_operation(struct etcd_call *call, const ProtobufCMessage *reque
     else
         compose_txn(&composing, (const Etcdserverpb__TxnRequest *)request);
     enum etcd_asking reading = composing.serializable && !composing.linearizable ? ETCD_READ_SERIALIZABLE : ETCD_READ;
-    bool composed = names_end(&composing.writer);
+    enum etcd_asking asking = composing.writer.writes ? ETCD_UPDATE : reading;
+    etcd_answered *answered = composing.writer.writes ? respond_to_update : respond_to_read;
+    bool composed = names_end(&composing.writer) && !composing.ranges.failed;
     if (operations > call->front->operations_max)
         etcd_call_fail(call, NAMES_TOO_MANY_OPS);
     else if (composing.has_empty_operation)
         etcd_call_fail(call, NAMES_KEY_NOT_FOUND); /* as etcd does */
-    else if (composing.writer.writes)
-        etcd_call_ask_composed(call, composed, ETCD_UPDATE, respond_to_update);
+    else if (composed && ranges.size > 0)
+        long_compare_begin(call, buffer_span(&call->front->command), &ranges, asking, answered);
     else
-        etcd_call_ask_composed(call, composed, reading, respond_to_read);
+        etcd_call_ask_composed(call, composed, asking, answered);
+    buffer_free(&ranges);
 }
 
 void etcd_respond_with_header(struct etcd_call *call, struct names_answer *answer)
@@ -227,16 +235,16 @@ static void take_compact(struct etcd_call *call, const ProtobufCMessage *message
                            etcd_respond_with_header);
 }
 
-#define METHOD(name, message, function)                                                                                \
+#define METHOD(name, message, ...)                                                                                     \
     {                                                                                                                  \
         .path = "/etcdserverpb.KV/" name, .request = &etcdserverpb__##message##_request__descriptor,                   \
-        .response = &etcdserverpb__##message##_response__descriptor, .take = function                                  \
+        .response = &etcdserverpb__##message##_response__descriptor, .take = __VA_ARGS__                               \
     }
 
 const struct etcd_method etcd_kv_methods[] = {
     METHOD("Range", range, take_operation),
     METHOD("Put", put, take_operation),
-    METHOD("Txn", txn, take_operation),
+    METHOD("Txn", txn, take_operation, .is_brief = true, .resume = long_compare_resume, .end = long_compare_end),
     METHOD("DeleteRange", delete_range, take_operation),
     METHOD("Compact", compaction, take_compact),
     {.path = NULL},

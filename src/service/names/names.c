@@ -202,6 +202,8 @@ static enum names_error execute(struct names_call *call, uint16_t op)
         return names_events(call);
     case NAMES_OP_PIECE:
         return names_piece(call);
+    case NAMES_OP_COMPARE:
+        return names_compare_piece(call);
     case NAMES_OP_SIGNERS:
         return names_signers(call);
     default:

@@ -46,6 +46,9 @@ enum names_op {
     NAMES_OP_PIECE, /* a read -> a piece of the keys of a postponed result */
     /* From LEVEL_STEPS on -> the public keys of those who sign tokens. A read, unless it has one more key to add. */
     NAMES_OP_SIGNERS,
+    /* From LEVEL_REVOCATION on, a read of one step of a compare -> bytes the first key for which it was not seen to
+     * hold, or none; u8 whether the step was full there. */
+    NAMES_OP_COMPARE,
 };
 
 /* The comments give the names of etcd's errors. */
@@ -132,6 +135,13 @@ struct names_compare {
     uint32_t target, relation; /* enum names_target and enum names_relation */
     int64_t number;            /* unless the target is NAMES_VALUE */
     struct span value;
+};
+
+/* What reads between two revisions have shown: a compare held for the keys before `next`, or for all if that is empty.
+ */
+struct names_compare_note {
+    int64_t oldest, newest;
+    struct span next;
 };
 
 /* Its compares follow it, then the operations for success, then those for failure. */

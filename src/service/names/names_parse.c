@@ -56,19 +56,31 @@ static enum names_error read_delete(struct wire *wire, struct names_delete *dele
     return deletion->key.size == 0 ? NAMES_EMPTY_KEY : NAMES_OK;
 }
 
+enum names_error names_parse_compare(struct wire *wire, struct names_compare *compare)
+{
+    wire_compare(wire, compare);
+    return compare->key.size == 0 ? NAMES_EMPTY_KEY : NAMES_OK;
+}
+
 static enum names_error read_compare(const struct parser *parser)
 {
     struct names_step *step = add_step(parser->names, STEP_COMPARE);
     if (step == NULL)
         return NAMES_TOO_MANY_OPS;
-    struct names_compare *compare = &step->compare;
-    compare->target = wire_u8(parser->wire);
-    compare->relation = wire_u8(parser->wire);
-    compare->key = wire_bytes(parser->wire);
-    compare->end = wire_bytes(parser->wire);
-    compare->number = wire_i64(parser->wire);
-    compare->value = wire_bytes(parser->wire);
-    return compare->key.size == 0 ? NAMES_EMPTY_KEY : NAMES_OK;
+    step->note = (struct names_compare_note){.oldest = 0};
+    return names_parse_compare(parser->wire, &step->compare);
+}
+
+/* Either each compare that has an end has one, or none has. */
+static void read_notes(struct names *names, struct wire *wire)
+{
+    for (struct names_step *step = names->steps; step < names->steps + names->step_count; step++) {
+        if (step->kind != STEP_COMPARE || step->compare.end.size == 0)
+            continue;
+        step->note.oldest = wire_i64(wire);
+        step->note.newest = wire_i64(wire);
+        step->note.next = wire_bytes(wire);
+    }
 }
 
 static enum names_error read_operation(const struct parser *parser, uint32_t list_max);
@@ -152,6 +164,8 @@ enum names_error names_parse(struct names *names, struct wire *argument)
         (void)wire_u8(argument);
     enum names_error error = read_operation(&(struct parser){names, argument},
                                             is_long ? NAMES_TXN_STEPS_MAX : NAMES_TXN_OPS_MAX);
+    if (error == NAMES_OK && argument->rest.size > 0 && names_takes_notes(names))
+        read_notes(names, argument);
     if (argument->bad || (error == NAMES_OK && !wire_is_used_up(argument)))
         return NAMES_MALFORMED;
     for (uint32_t i = 0; error == NAMES_OK && i < names->step_count; i++) {

@@ -124,6 +124,22 @@ void names_write_compare(struct names_writer *writer, const struct names_compare
     add_bytes(writer, compare->value);
 }
 
+bool names_compose_compare(struct buffer *out, const struct names_compare *compare)
+{
+    struct names_writer writer = begin(out, NAMES_OP_COMPARE);
+    names_write_compare(&writer, compare);
+    return names_end(&writer);
+}
+
+bool names_add_note(struct buffer *command, const struct names_compare_note *note)
+{
+    struct names_writer writer = {.out = command};
+    add_i64(&writer, note->oldest);
+    add_i64(&writer, note->newest);
+    add_bytes(&writer, note->next);
+    return !writer.failed && names_end(&writer);
+}
+
 struct names_writer names_begin_load(struct buffer *out, int64_t revision)
 {
     struct names_writer writer = begin(out, NAMES_OP_LOAD);

@@ -22,6 +22,7 @@
  *         DELETE    u8 flags, bytes key, bytes end
  *         TXN       u32 compares, u32 successes, u32 failures, and then all of these
  *     compare    =  u8 target, u8 relation, bytes key, bytes end, i64 number, bytes value
+ *     note       =  i64 oldest, i64 newest, bytes next; notes follow the outermost operation
  *
  * Flags are the booleans of the struct, the first in the lowest bit. */
 #ifndef LOCKSTEP_SERVICE_NAMES_NAMES_REQUEST_H
@@ -51,6 +52,9 @@ bool names_compose_status(struct buffer *out);
 bool names_compose_events(struct buffer *out, const struct names_watch *watch);
 /* The range's own `revision` is ignored. The answer is NAMES_COMPACTED once that moment cannot be read any more. */
 bool names_compose_piece(struct buffer *out, const struct names_range *range, struct names_moment moment);
+bool names_compose_compare(struct buffer *out, const struct names_compare *compare);
+/* `command` holds one Txn, and nothing else. It takes a note for each compare that has an end, in their order. */
+bool names_add_note(struct buffer *command, const struct names_compare_note *note);
 /* `added` is empty in a read. Below LEVEL_STEPS the answer is NAMES_MALFORMED. */
 bool names_compose_signers(struct buffer *out, struct span added);
 

@@ -308,7 +308,10 @@ struct names_step {
         struct names_range range;
         struct names_put put;
         struct names_delete deletion;
-        struct names_compare compare;
+        struct {
+            struct names_compare compare;
+            struct names_compare_note note; /* `oldest` is 0 for none */
+        };
         struct names_txn txn;
     };
 };
@@ -316,6 +319,22 @@ enum { STEP_COMPARE = 0 };
 /* Fills names.steps, and makes the checks that need no state. */
 enum names_error names_parse(struct names *names, struct wire *argument);
 enum names_error names_parse_range(struct wire *wire, struct names_range *range);
+enum names_error names_parse_compare(struct wire *wire, struct names_compare *compare);
+
+/* ---- names_compare.c ---- */
+
+/* The keys that a Txn has looked at. */
+struct names_work {
+    uint64_t done, most;
+};
+
+static inline bool names_takes_notes(const struct names *names)
+{
+    return names->store.level == 0 || names->store.level >= LEVEL_REVOCATION;
+}
+/* False also when the work is over its limit. */
+bool names_compare_holds(struct names *names, const struct names_step *step, struct names_work *work);
+enum names_error names_compare_piece(struct names_call *call);
 
 /* ---- names_txn.c ---- */
 

@@ -297,6 +297,72 @@ static void the_signers_that_were_added_last_are_kept(void **state)
     assert_false(names_has_pending(names));
 }
 
+/* As the etcd front does it. The note's key lies in `room`. */
+static struct names_compare_note compare_in_advance(struct names_compare compare, char room[16])
+{
+    struct names_compare_note note = {.oldest = names->state.numbers.revision, .newest = names->state.numbers.revision};
+    for (bool goes_on = true; goes_on; compare.key = note.next) {
+        assert_true(names_compose_compare(&rig.command, &compare));
+        struct wire piece = {.rest = deliver(true).rest};
+        struct span next = wire_bytes(&piece);
+        goes_on = wire_u8(&piece) != 0;
+        note.next = span_of(next.size > 0 ? memcpy(room, next.data, next.size) : room, next.size);
+    }
+    return note;
+}
+
+/* The outcome must be the one without the note. Only with it, the work must be little. */
+static bool succeeds(const struct names_compare *compare, const struct names_compare_note *note, bool is_quick)
+{
+    bool outcomes[2];
+    for (int noted = 0; noted < 2; noted++) {
+        struct names_writer writer = names_begin_kv(&rig.command);
+        names_write_txn(&writer, &(struct names_txn){.compares = 1});
+        names_write_compare(&writer, compare);
+        assert_true(names_end(&writer) && (!noted || names_add_note(&rig.command, note)));
+        outcomes[noted] = result_of(noted && is_quick ? deliver(false) : rig_deliver(&rig, false)).succeeded;
+    }
+    assert_int_equal(outcomes[0], outcomes[1]);
+    return outcomes[0];
+}
+
+static void put_value(const char *key, struct span value)
+{
+    assert_true(names_compose_put(&rig.command, &(struct names_put){span_string(key), value, .lease = 0}));
+    (void)deliver(false);
+}
+
+static void a_range_is_compared_in_advance_and_again_where_it_changed(void **state)
+{
+    (void)state;
+    const struct names_compare same = {first, behind, NAMES_VALUE, NAMES_EQUAL, .value = first};
+    char room[16];
+    struct names_compare_note note = compare_in_advance(same, room);
+    assert_true(succeeds(&same, &note, true));
+    put_value("other", behind);
+    put_value("k10000+", first);
+    assert_true(succeeds(&same, &note, true));
+    put_value("k19000", behind);
+    assert_false(succeeds(&same, &note, true));
+
+    note = compare_in_advance(same, room);
+    assert_true(span_equal(note.next, span_string("k19000")));
+    assert_false(succeeds(&same, &note, true));
+    put_value("k19000", first);
+    assert_true(succeeds(&same, &note, true));
+    put_value("k00001+", behind);
+    assert_true(names_compose_compact(&rig.command, names->state.numbers.revision));
+    names->grace_ms = 0;
+    (void)deliver(false);
+    assert_false(succeeds(&same, &note, false));
+
+    put_value("k00001+", first);
+    note = compare_in_advance(same, room);
+    assert_true(names_compose_delete(&rig.command, &(struct names_delete){.key = first, .end = behind}));
+    (void)deliver(false);
+    assert_false(succeeds(&same, &note, true)); /* no key has no value */
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -306,6 +372,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(watches_of_other_keys_pass_a_pending_range, set_up, tear_down),
         cmocka_unit_test_setup_teardown(watches_of_other_keys_pass_a_dead_lease, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_keys_of_a_lease_are_listed_in_steps, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_range_is_compared_in_advance_and_again_where_it_changed, set_up, tear_down),
         cmocka_unit_test_setup_teardown(leases_are_listed_in_steps, set_up, tear_down),
         cmocka_unit_test_setup_teardown(large_leases_expire_one_after_the_other, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_command_that_has_waited_in_vain_changes_nothing, set_up, tear_down),

@@ -7,54 +7,8 @@
 /* A transaction may look at every stored version a few times, and at some more. */
 enum { WORK_PASSES = 4, WORK_EXTRA = 1 << 20 };
 
-struct work {
-    uint64_t done, most;
-};
-
-static bool holds(const struct names_compare *compare, const struct names_kv *kv)
-{
-    int64_t number = compare->target == NAMES_VERSION  ? kv->version
-                     : compare->target == NAMES_CREATE ? kv->create_revision
-                     : compare->target == NAMES_MOD    ? kv->mod_revision
-                     : compare->target == NAMES_LEASE  ? kv->lease
-                                                       : compare->number;
-    int order = compare->target == NAMES_VALUE ? span_compare(kv->value, compare->value)
-                                               : (number > compare->number) - (number < compare->number);
-    switch (compare->relation) {
-    case NAMES_EQUAL:
-        return order == 0;
-    case NAMES_GREATER:
-        return order > 0;
-    case NAMES_LESS:
-        return order < 0;
-    case NAMES_NOT_EQUAL:
-        return order != 0;
-    default:
-        return true;
-    }
-}
-
-/* It must hold for every key of its range. No key at all counts as one whose numbers are 0, and which has no value. */
-static bool judge(struct names *names, const struct names_compare *compare, struct work *work)
-{
-    struct ranks ranks = names_ranks(names, compare->key, compare->end);
-    int64_t dead_lease = names_dead_lease(names, NULL);
-    uint64_t before = work->done;
-    while (ranks.first < ranks.end) {
-        const struct ranks dead = names_first_dead(names, ranks, names_present(names));
-        struct items_cursor cursor = items_from(names_row(names, ROW_KEYS), ranks.first);
-        for (struct item item; cursor.rank < dead.first && items_next(&cursor, &item);) {
-            const struct names_kv kv = names_kv_of(item.key, item.value);
-            if ((dead_lease == 0 || kv.lease != dead_lease) && (++work->done > work->most || !holds(compare, &kv)))
-                return false;
-        }
-        ranks.first = dead.end;
-    }
-    return work->done > before || (compare->target != NAMES_VALUE && holds(compare, &(struct names_kv){.version = 0}));
-}
-
 /* Marks the steps that will run. */
-static void choose_branches(struct names *names, struct work *work)
+static void choose_branches(struct names *names, struct names_work *work)
 {
     struct names_step *steps = names->steps;
     steps[0].taken = true;
@@ -64,7 +18,7 @@ static void choose_branches(struct names *names, struct work *work)
             continue;
         step->succeeded = true;
         for (uint32_t k = 1; k <= step->txn.compares && step->succeeded; k++)
-            step->succeeded = judge(names, &steps[i + k].compare, work);
+            step->succeeded = names_compare_holds(names, &steps[i + k], work);
         uint32_t at = i + 1 + step->txn.compares;
         for (uint32_t k = 0; k < step->txn.successes + step->txn.failures; k++, at = steps[at].next)
             steps[at].taken = (k < step->txn.successes) == step->succeeded;
@@ -83,7 +37,7 @@ static enum names_error check_put(struct names *names, const struct names_put *p
     return lacks_lease ? NAMES_LEASE_NOT_FOUND : NAMES_OK;
 }
 
-static enum names_error check_range(struct names *names, const struct names_range *range, struct work *work)
+static enum names_error check_range(struct names *names, const struct names_range *range, struct names_work *work)
 {
     if (range->revision > names->state.numbers.revision)
         return NAMES_FUTURE_REVISION;
@@ -117,7 +71,7 @@ static enum names_error check(struct names_call *call)
     struct names *names = call->names;
     const struct names_step *steps = names->steps, *end = steps + names->step_count;
     uint64_t versions = items_count(names_row(names, ROW_KEYS)) + items_count(names_row(names, ROW_PAST)), bytes = 0;
-    struct work work = {.most = WORK_PASSES * versions + WORK_EXTRA};
+    struct names_work work = {.most = WORK_PASSES * versions + WORK_EXTRA};
     enum names_error error = NAMES_OK;
     for (const struct names_step *step = steps; step < end; step++)
         if (call->delivery->read && (step->kind == NAMES_PUT || step->kind == NAMES_DELETE))

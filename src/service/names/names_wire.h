@@ -91,4 +91,14 @@ enum { WIRE_POSTPONED = 2 };              /* in the place of a result's `more` *
 /* In the argument of a command that lists leases or their keys: the answer may be a piece of the list. */
 enum { WIRE_LIST_IN_STEPS = 2 };
 
+static inline void wire_compare(struct wire *wire, struct names_compare *compare)
+{
+    compare->target = wire_u8(wire);
+    compare->relation = wire_u8(wire);
+    compare->key = wire_bytes(wire);
+    compare->end = wire_bytes(wire);
+    compare->number = wire_i64(wire);
+    compare->value = wire_bytes(wire);
+}
+
 #endif
