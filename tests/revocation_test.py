@@ -5,6 +5,7 @@ import contextlib
 import http.client
 import json
 import os
+import socket
 import ssl
 import subprocess
 import tempfile
@@ -16,6 +17,7 @@ from support.resp import Client
 from support.waiting import until
 
 SECRET = "the-secret-value"
+NO_SUCH_NAME, REFUSED = 3, 5
 
 
 def b64(text):
@@ -128,6 +130,10 @@ def connections():
         assert all(map(is_closed, (idle, waiter, listener, collector))), steps
         assert sensor.expect(DISCONNECT).reason == 0x87
         assert is_closed(other) if "off" in steps[0] else other("PING") == "PONG"
+    opened = redis("ann old", 1)
+    assert opened("TX.BEGIN", "SET forbidden 1")[-1] == "OK"
+    change("ACL SETUSER ann resetkeys ~allowed")
+    assert is_closed(opened) and admin("GET forbidden") is None
     own = redis("ann old")
     assert own("ACL SETUSER ann resetpass >third", "PING") == ["OK", "PONG"], "who makes the change stays"
     change("ACL SETUSER ann off")
@@ -170,10 +176,18 @@ def backup(*options, password=None):
         return SECRET.encode() in saved.read()
 
 
+def dns_outcome():
+    with socket.socket(type=socket.SOCK_DGRAM) as asker:
+        asker.settimeout(60)
+        asker.sendto(b"\0\1\0\0\0\1" + bytes(6) + b"\2db\x08lockstep\0\0\1\0\1", ("127.0.0.1", dns_port))
+        return asker.recv(512)[3] & 15
+
+
 def auth_enable():
     key, record = "/registry/secrets/db", "/skydns/lockstep/db"
     change("ACL SETUSER all on >p ~* &* +@all", "ACL SETUSER open on nopass ~* +@all",
            "ACL SETUSER own on >p ~/skydns/* +@all", f"NAME.PUT {record} {SECRET}")
+    until("DNS answers", lambda: dns_outcome() in (0, NO_SUCH_NAME))
     early, monitor = redis(), redis()
     early("MULTI", "ACL SETUSER default no-etcd-login")
     monitor("MONITOR")
@@ -192,7 +206,7 @@ def auth_enable():
                         "NAME.LIST /skydns", f"NAME.DEL {record}", f"NAME.PUT {record} x"):
             assert str(stranger(command)).startswith("-NOPERM"), command
         assert stranger("SET a 1", "CONFIG SET notify-keyspace-events KEA", "FLUSHALL") == ["OK"] * 3
-    assert "NOPERM" in backup()
+    assert "NOPERM" in backup() and dns_outcome() == REFUSED
     redis()("ECHO last")
     while "last" not in (line := monitor.hear()):
         assert SECRET not in line
@@ -226,11 +240,11 @@ with tempfile.TemporaryDirectory() as folder:
     with open(f"{folder}/users.acl", "w", encoding="utf-8") as acl:
         acl.write("user admin on >admin ~* &* +@all\n")
     cluster = MqttCluster(folder, "raft")
-    etcd_port, etcd_tls_port, mqtt_tls_port = free_ports(1), free_ports(1), free_ports(1)
+    etcd_port, etcd_tls_port, mqtt_tls_port, dns_port = (free_ports(1) for _ in range(4))
     cluster.nodes[0].more += ["--etcd-port", str(etcd_port), "--etcd-tls-port", str(etcd_tls_port), "--mqtt-tls-port",
                               str(mqtt_tls_port), "--tls-ca-cert-file", f"{folder}/tls/ca.crt", "--tls-cert-file",
                               f"{folder}/tls/node-1.crt", "--tls-key-file", f"{folder}/tls/node-1.key", "--aclfile",
-                              f"{folder}/users.acl"]
+                              f"{folder}/users.acl", "--dns-port", str(dns_port)]
     with cluster:
         until("etcd's keys are served", lambda: reads("a"), despite=OSError)
         admin = redis("admin admin")

@@ -1,6 +1,7 @@
 /* What broker_model_test.c leaves out: shares, limits, costs, batches, and commands that are malformed. */
 #include "base/random.h"
 #include "base/test_seed.h"
+#include "service/broker/broker_logins.h"
 #include "service/broker/broker_testing.h"
 
 static int set_up(void **state)
@@ -115,6 +116,62 @@ static void a_restore_publishes_only_the_wills_that_are_retained(void **state)
     join(rig, 1, connecting(4, "watcher"), "+", 0);
     rig_wait(rig, 1);
     assert_heard(rig, 1, "4 publish lamp=offline q0; ");
+}
+
+static struct broker_step logged_in(struct broker_step step, uint64_t version, uint64_t birth)
+{
+    step.connect.owner = span_string("ann");
+    step.connect.version = version;
+    step.connect.means = 7;
+    step.connect.birth = birth;
+    return step;
+}
+
+static void a_new_user_of_the_same_name_inherits_nothing(void **state)
+{
+    struct rig *rig = *state;
+    join(rig, 3, connecting(4, "watcher"), "lamp", 0);
+    join(rig, 2, logged_in(with_will(2, "lamp", false), 5, 4), "news", 1);
+    rig_step(rig, 1, logged_in(connecting(3, "lamp"), 9, 5));
+    assert_heard(rig, 1, "3 connected; ");
+    assert_heard(rig, 3, "");
+}
+
+static void give_verdict(struct rig *rig, const struct broker_login *login, bool ends_session)
+{
+    struct buffer verdict = {.heap = rig->outer_heap};
+    size_t at = command_begin(&rig->command, BROKER_OP_REVOKE, 0, 1);
+    assert_true(broker_verdict_append(&verdict, login, ends_session) &&
+                command_argument(&rig->command, buffer_span(&verdict)));
+    command_end(&rig->command, at);
+    assert_int_equal(rig_deliver(rig, 1, false).outcome, BROKER_DONE);
+    buffer_free(&verdict);
+}
+
+static void a_verdict_counts_only_for_the_login_that_was_listed(void **state)
+{
+    struct rig *rig = *state;
+    struct broker_step device = logged_in(with_will(2, "lamp", false), 5, 4);
+    struct broker_login login = {.version = 0};
+    device.connect.will_delay_s = 10;
+    join(rig, 2, device, NULL, 0);
+    join(rig, 3, connecting(4, "watcher"), "lamp", 0);
+    struct wire logins = {.rest = rig_plain(rig, 1, BROKER_OP_LOGINS, true).added};
+    while (login.version == 0)
+        assert_true(broker_login_next(&logins, &login));
+    assert_true(login.version == 5 && login.means == 7 && span_equal(login.will, span_string("lamp")));
+    join(rig, 1, device, NULL, 0);
+    give_verdict(rig, &login, true);
+    assert_int_equal(rig_status(rig).connections, 3);
+
+    rig_step(rig, 1, plain(BROKER_DISCONNECT, 2, 0));
+    login.last_connect = rig_status(rig).last_connect;
+    give_verdict(rig, &login, false);
+    rig_wait(rig, 20000);
+    assert_int_equal(rig_status(rig).sessions, 3);
+    give_verdict(rig, &login, true);
+    assert_int_equal(rig_status(rig).sessions, 2);
+    assert_heard(rig, 3, "");
 }
 
 static void a_client_that_its_node_has_sent_away_has_time_to_return(void **state)
@@ -677,6 +734,8 @@ int main(void)
         TEST(a_session_keeps_the_bookmark_of_its_last_published_message),
         TEST(a_restored_session_is_present_and_has_its_messages),
         TEST(a_restore_publishes_only_the_wills_that_are_retained),
+        TEST(a_new_user_of_the_same_name_inherits_nothing),
+        TEST(a_verdict_counts_only_for_the_login_that_was_listed),
         TEST(a_client_that_its_node_has_sent_away_has_time_to_return),
         TEST(the_first_member_that_returns_gets_what_waited_for_the_others),
         TEST(a_broker_that_has_lost_its_state_counts_above_the_former),

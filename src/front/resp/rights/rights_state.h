@@ -13,6 +13,7 @@ struct login {
     char *hash;    /* see connection_password_hash; NULL: it has given no password */
     struct proof proof;
     uint64_t spared; /* a digest of how its user logs in, since this connection itself has changed that; or 0 */
+    uint64_t permissions;               /* a digest of those that its user had when it was last bound; 0: all */
     uint64_t waiting_command, question; /* that command waits for the answer to that question, until then */
     int64_t until_ns;
     uint64_t paid_command;
