@@ -231,7 +231,7 @@ if(NOT LOCKSTEP_LIBRARY_ONLY)
   # The manual and the examples lie as in the source, so that the links among them and to the scenarios hold.
   install(DIRECTORY docs examples DESTINATION ${CMAKE_INSTALL_DATADIR}/lockstep USE_SOURCE_PERMISSIONS
     PATTERN man EXCLUDE PATTERN __pycache__ EXCLUDE)
-  install(FILES README.md ARCHITECTURE.md CONTRIBUTING.md LICENSE DESTINATION ${CMAKE_INSTALL_DATADIR}/lockstep)
+  install(FILES README.md ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md LICENSE DESTINATION ${CMAKE_INSTALL_DATADIR}/lockstep)
   # The site of the lessons takes some seconds, and a program that runs here, so it is a component that is asked for.
   install(CODE "set(site_folder \"${CMAKE_INSTALL_DATADIR}/lockstep/lessons\")
     set(site_program \"$<TARGET_FILE:lockstep>\")

@@ -9,6 +9,9 @@
 # test: long after=upgrade_test_build timeout=900 --release 0be514eb --protocol raft
 # test: extra after=upgrade_test_build timeout=900 --release 0be514eb --protocol paxos
 # test: extra after=upgrade_test_build timeout=900 --release 0be514eb --protocol pbft
+# test: long after=upgrade_test_build timeout=900 --release 55f5fd2a --protocol raft
+# test: extra after=upgrade_test_build timeout=900 --release 55f5fd2a --protocol paxos
+# test: extra after=upgrade_test_build timeout=900 --release 55f5fd2a --protocol pbft
 """A cluster is upgraded node by node, under load, from a release to this program.
 
 The release is built from the repository's own history, into the build folder, where it stays for the next run. A
@@ -42,7 +45,7 @@ from support.cluster import Cluster, Node
 from support.program import PROGRAM, SOURCE
 from support.waiting import until
 
-LEVELS = {"90cee35": 1, "a851c8a": 6, "0be514eb": 10}  # of each release, by its commit
+LEVELS = {"90cee35": 1, "a851c8a": 6, "0be514eb": 10, "55f5fd2a": 11}  # of each release, by its commit
 BUILD = os.environ.get("LOCKSTEP_BUILD") or os.path.join(SOURCE, "build")
 FILLED_S = 120.0
 SKIPPED = 77
