@@ -196,7 +196,8 @@ static bool has_maxmemory(const json_t *node)
 
 static bool evicts_keys(const json_t *node)
 {
-    return figure(node, "info.maxmemory") > 0 && strcmp(figure_text(node, "info.maxmemory_policy"), "noeviction") != 0;
+    return figure_or(node, "effective_maxmemory", figure(node, "info.maxmemory")) > 0 &&
+           strcmp(figure_text(node, "info.maxmemory_policy"), "noeviction") != 0;
 }
 
 static double limit_of_keys(const json_t *node)
