@@ -43,12 +43,12 @@ static void talk(struct mix *mix, struct line *line, uint32_t which)
     for (char reply[SITE_ANSWER_SIZE]; line_hear(line, reply); *asked_ns = 0) {
         if (reply[0] == ':')
             hear_grant(mix, process);
-        run.was_refused_late |= reply[0] == '$' && run.cut_ns != 0 && *asked_ns > run.cut_ns + (CUT_S - 2) * NS_PER_S;
+        run.was_refused_late |= reply[0] == '*' && run.cut_ns != 0 && *asked_ns > run.cut_ns + (CUT_S - 2) * NS_PER_S;
     }
     if (line_connects(line))
         *asked_ns = 0;
-    bool is_struck = mix->world->heal_at_ns != PLAN_FOREVER && !mix->world->healed;
-    if (!line_is_open(line) || *asked_ns != 0 || !is_struck || !mix_is_due(THINK_MS))
+    bool is_time = now_ns + (CUT_S + 1) * NS_PER_S >= mix->world->heal_at_ns && !mix->world->healed;
+    if (!line_is_open(line) || *asked_ns != 0 || !is_time || !mix_is_due(THINK_MS))
         return;
     *asked_ns = now_ns;
     line_say(line, "LOCK.ACQUIRE isolated TTL %d%s\n", TTL_MS, mix_has(mix, FEATURE_upgrade) ? " DETACHED" : "");
