@@ -18,6 +18,9 @@ sed -n 's/^ *FEATURE(\(.*\)).*/\1/p' "${LOCKSTEP_SOURCE:-.}/lab/mix/feature_list
     grep -Eq "^$feature +[0-9]+ +[1-9]" "$folder/all" || fail "$feature has never occurred"
 done
 
+"$program" sim raft --features caches,isolation --faults partition --break caches-never-doubted --seeds 1..4 |
+    grep -q '^seed.*STALE' || fail "a cache that stays stale at a partitioned node goes unnoticed"
+
 "$program" sim raft --features rivals --break asked-k-forgotten --seeds 1..2 >"$folder/votes" || true
 grep -q VOTERS "$folder/votes" || fail "no vote stays away without the stored k: $(cat "$folder/votes")"
 

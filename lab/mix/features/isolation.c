@@ -4,17 +4,19 @@
  *     LEASE  nobody else gets the lock within half its TTL, although the holder's node has left the view */
 #include "lab/mix/feature.h"
 
-enum { THINK_MS = 400, TTL_MS = 16000, CUT_S = 12, FAULTS_S = 15 };
+enum { THINK_MS = 400, TTL_MS = 24000, LATE_S = 10, CUT_S = 14, FAULTS_S = 17 };
 
 static struct {
     int64_t asked_ns[MIX_NODES_MAX]; /* 0: that client awaits nothing */
     int64_t held_until_ns, cut_ns;   /* 0: nobody has had the lock */
-    bool was_refused_late;
+    bool may_cut, was_refused_late;
 } run;
 
 static void configure(struct mix *mix)
 {
     memset(&run, 0, sizeof run);
+    run.may_cut = (mix->faults & WORLD_PARTITION) != 0;
+    mix->faults &= ~(uint32_t)WORLD_PARTITION; /* or the others would seldom have a majority */
     mix->faults_ns = FAULTS_S * NS_PER_S;
 }
 
@@ -27,7 +29,7 @@ static void hear_grant(struct mix *mix, const struct process *process)
     if (run.cut_ns != 0)
         return;
     run.cut_ns = world->now_ns;
-    if ((mix->faults & WORLD_PARTITION) != 0)
+    if (run.may_cut)
         world_do(world, &(struct plan_item){.kind = PLAN_CUT,
                                             .at_ns = world->now_ns,
                                             .set = 1u << process->place,
@@ -43,7 +45,7 @@ static void talk(struct mix *mix, struct line *line, uint32_t which)
     for (char reply[SITE_ANSWER_SIZE]; line_hear(line, reply); *asked_ns = 0) {
         if (reply[0] == ':')
             hear_grant(mix, process);
-        run.was_refused_late |= reply[0] == '*' && run.cut_ns != 0 && *asked_ns > run.cut_ns + (CUT_S - 2) * NS_PER_S;
+        run.was_refused_late |= reply[0] == '*' && run.cut_ns != 0 && *asked_ns > run.cut_ns + LATE_S * NS_PER_S;
     }
     if (line_connects(line))
         *asked_ns = 0;
@@ -56,7 +58,8 @@ static void talk(struct mix *mix, struct line *line, uint32_t which)
 
 static bool has_occurred(const struct mix *mix)
 {
-    return run.was_refused_late && (mix->faults & WORLD_PARTITION) != 0;
+    (void)mix;
+    return run.may_cut && run.was_refused_late;
 }
 
 const struct feature isolation_feature = {.name = "isolation",
