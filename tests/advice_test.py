@@ -91,7 +91,7 @@ def a_disk_is_lost(site):
 @case
 def a_second_cluster_was_founded(site):
     one = grown_cluster(site)
-    one.start()
+    one.start("--cluster-name other")  # under the same name it would stop by itself
     one.insist("SET", "stray", "1")
     site.follow("two-clusters", "should be node 1")
     assert list(one.folder.glob("*.other-cluster.*/identity"))

@@ -106,7 +106,8 @@ def lists_of_addresses(folder):
         assert lockstep("level", "-p", one.port, LOCKSTEP_CLI_ADDRESS=addresses(cluster)).returncode == 1
         assert lockstep("status", "-a", ",").returncode == 2
 
-        alone = [PROGRAM, "server", "--listen", f"127.0.0.1:{one.port}", "--data", f"{folder}/empty"]
+        alone = [PROGRAM, "server", "--listen", f"127.0.0.1:{one.port}", "--data", f"{folder}/empty",
+                 "--cluster-name", "other"]  # under the same name it would stop by itself
         with subprocess.Popen(alone, stderr=subprocess.DEVNULL) as second:
             try:
                 until("the second cluster serves", lambda: ask(one.port, "SET", "k", "v") == "OK")

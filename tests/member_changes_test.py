@@ -44,7 +44,7 @@ class Machines(Cluster):
 def one_to_seven_and_back(cluster):
     cluster.found(1)
     first = cluster.nodes[1]
-    assert "refused" in ask(first.port + PEERS_ABOVE, "PING"), "a node alone has no port for nodes"
+    assert "for the other nodes" in ask(first.port + PEERS_ABOVE, "PING"), "an older cluster can reach a node alone"
     assert ask(first.port, "SET", "large", "x" * 300000) == ask(first.port, "SAVE") == "OK"
     cluster.count_at(first)
     assert cluster.join(2) == [2, 3]

@@ -42,7 +42,9 @@
     FEATURE(rivals) \
     FEATURE(suspensions) \
     FEATURE(limits) \
-    FEATURE(isolation)
+    FEATURE(isolation) \
+    FEATURE(snapshots) \
+    FEATURE(founders)
 /* clang-format on */
 
 #endif

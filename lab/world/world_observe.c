@@ -183,11 +183,13 @@ static void on_effect(void *context, uint32_t group, const struct effect *effect
     trace_effect(world, process, effect);
 }
 
-/* Doubt excuses a member only where its disk has lost something indeed: a torn write was told to nobody. */
+/* Doubt excuses a member only where its disk has lost something indeed: a torn write was told to nobody. A longer
+ * doubt than that about a write is that of a copy, which was put back. */
 static const char *tell_watch(const struct process *process, const struct event *event)
 {
     const struct world_watch *watch = &process->world->options.watch;
-    if (event->kind != EVENT_START || process->damaged_life + 1 == process->life)
+    if (event->kind != EVENT_START || process->damaged_life + 1 == process->life ||
+        event->start.doubt_ns > process->options.doubt_ns)
         return watch->stepped(watch->context, process->place, event);
     struct event start = *event;
     start.start.doubt_ns = 0;

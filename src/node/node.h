@@ -177,6 +177,9 @@ struct node_tamper {
 /* The place-th of the rules that the kernel and its parts declare (contract/rules.h); NULL behind the last. */
 const char *node_rule_at(uint32_t place);
 
+/* What the operator says of the data directory at this start (identity/node_copied.c). */
+enum data_age { DATA_AGE_UNTOLD, DATA_IS_CURRENT, DATA_MAY_BE_OLD };
+
 struct node_options {
     uint32_t id;
     const char *cluster_name;   /* with the peers' text it makes the cluster's identity */
@@ -220,8 +223,10 @@ struct node_options {
     struct service_log service_log;
     struct last_resort *last_resort; /* node/last_resort.h; NULL: crashes are not counted */
     uint64_t boot;                   /* differs after each boot of the machine; 0: not known */
-    const char *zone;                /* NULL: none */
-    uint64_t machine;                /* the same for all nodes of one machine; 0: not known */
+    struct identity_inodes inodes;   /* of the data directory; all 0: not known */
+    enum data_age data_age;
+    const char *zone; /* NULL: none */
+    uint64_t machine; /* the same for all nodes of one machine; 0: not known */
     uint64_t seed;
     struct disk *disk;
     uint64_t wal_segment_bytes; /* 0: default of production */

@@ -1,6 +1,6 @@
 /* The identity of a data directory: a file with two copies (two_copies.h).
  *
- *   copy: 0 u32 crc of bytes 4 to 4095    4 u16 version    6 u8 initialised    7 u8 zero    8 u64 magic "LKIDENTI"
+ *   copy: 0 u32 crc of bytes 4 to 4095    4 u16 version    6 u8 initialised    7 u8 copied    8 u64 magic "LKIDENTI"
  *        16 u64 number of the writing    24 u64 cluster    32 u64 incarnation    40 u32 node
  *        44 u8 forgot    45 u8 standing    46 u8 birth level    47 u8 count of lives
  *        48 u64 tag (0: the cluster)    56 u64 since    64 cluster's name    128 protocol
@@ -8,10 +8,11 @@
  *      1480 8 u64 starts before the last one, the latest first
  *      1544 u32 count of first members    1548 u32 each of them
  *      1804 lives beyond the first 64, each u32 node, u64 since and u64 latest start    then zeros
+ *      4072 2 u64 hashes of the lock files' inodes    4088 u64 time at which a file was put back
  *
  * The version is the level of the newest thing that the directory may hold, at least 1: a build that does not speak it
  * refuses the directory. One of level 1 ignores what stands behind the node, and writes zeros there. Builds
- * below level 7 do the same with the first members.
+ * below level 7 do the same with the first members, and those below level 12 with `copied` and the inodes.
  *
  * Limits: one disk only; the copies guard against torn writes and single bad sectors, not against its loss. */
 #include "storage/identity.h"
@@ -35,8 +36,9 @@ enum {
     AT_STARTS = AT_LATEST + FIRST_LIVES * 8,
     AT_FOUNDERS = AT_STARTS + IDENTITY_STARTS_MAX * 8,
     AT_MORE_LIVES = AT_FOUNDERS + 4 + IDENTITY_FOUNDERS_MAX * 4,
+    AT_INODES = COPY_SIZE - 3 * 8,
 };
-_Static_assert(AT_MORE_LIVES + (IDENTITY_LIVES_MAX - FIRST_LIVES) * (LIFE_SIZE + 8) <= COPY_SIZE, "all lives fit");
+_Static_assert(AT_MORE_LIVES + (IDENTITY_LIVES_MAX - FIRST_LIVES) * (LIFE_SIZE + 8) <= AT_INODES, "all lives fit");
 _Static_assert(AT_BOOT == 960 && AT_STARTS == 1480 && AT_FOUNDERS == 1544, "as the format above says");
 
 static bool is_known(const uint8_t *copy)
@@ -61,6 +63,10 @@ static void copy_encode(const struct identity *identity, uint8_t *out)
     memset(out, 0, COPY_SIZE);
     store_u16(out + 4, (uint16_t)(identity->level > LEVEL_OLDEST ? identity->level : LEVEL_OLDEST));
     out[6] = identity->initialised;
+    out[7] = identity->copied;
+    store_u64(out + AT_INODES, identity->inodes.locks[0]);
+    store_u64(out + AT_INODES + 8, identity->inodes.locks[1]);
+    store_u64(out + AT_INODES + 16, (uint64_t)identity->inodes.put_back_ns);
     store_u64(out + 24, identity->cluster);
     store_u64(out + 32, identity->incarnation);
     store_u32(out + 40, identity->node);
@@ -99,6 +105,9 @@ static void copy_decode(const uint8_t *in, struct identity *identity)
                                   .since = load_u64(in + 56),
                                   .boot = load_u64(in + AT_BOOT),
                                   .life_count = in[47] < IDENTITY_LIVES_MAX ? in[47] : IDENTITY_LIVES_MAX};
+    identity->copied = in[7] != 0;
+    identity->inodes = (struct identity_inodes){.locks = {load_u64(in + AT_INODES), load_u64(in + AT_INODES + 8)},
+                                                .put_back_ns = (int64_t)load_u64(in + AT_INODES + 16)};
     if (identity->tag == 0)
         identity->tag = identity->cluster;
     memcpy(identity->name, in + AT_NAME, IDENTITY_TEXT_MAX);

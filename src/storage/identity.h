@@ -25,6 +25,12 @@ struct identity_nodes {
     uint32_t ids[IDENTITY_FOUNDERS_MAX];
 };
 
+/* What a host has found of the inodes of a directory, which tells a copy from the original. */
+struct identity_inodes {
+    uint64_t locks[2];   /* a hash of the lock file's inode, also in the mirror; 0: not known */
+    int64_t put_back_ns; /* when a file was last replaced by a copy; 0: never, or not known */
+};
+
 /* How far a directory has come. */
 enum identity_standing {
     STANDING_MEMBER, /* its node has taken part in the cluster, or may have */
@@ -41,11 +47,13 @@ struct identity {
     uint64_t starts[IDENTITY_STARTS_MAX]; /* the last ones before it, the latest first; 0 ends them */
     bool initialised;     /* the node was started with --init, or was filled from its peers */
     bool forgot;          /* what its log and checkpoints say is older than what the node has promised since */
+    bool copied;          /* they may be older, and the other members have not ruled that out yet */
     enum identity_standing standing;
-    uint32_t level;       /* of the newest thing that the directory may hold (contract/level.h) */
-    uint32_t birth_level; /* that the cluster began with */
-    uint64_t since;       /* the start with which the node's present life began; 0: its first */
-    uint64_t boot;        /* of the machine, in which the last start was; 0: not known */
+    uint32_t level;                /* of the newest thing that the directory may hold (contract/level.h) */
+    uint32_t birth_level;          /* that the cluster began with */
+    uint64_t since;                /* the start with which the node's present life began; 0: its first */
+    uint64_t boot;                 /* of the machine, in which the last start was; 0: not known */
+    struct identity_inodes inodes; /* at the last start */
     char name[IDENTITY_TEXT_MAX], protocol[IDENTITY_TEXT_MAX]; /* of the cluster; empty: not noted */
     struct identity_nodes founders; /* the members that this directory began with; empty if they are not recorded */
     uint32_t life_count;

@@ -24,6 +24,7 @@
 #include "tools/watch/watch.h"
 #include "front/resp/handover/handover.h"
 #include "host/real/host.h"
+#include "host/real/founding/founding.h"
 #include "host/real/promotion/promotion.h"
 
 /* Each client takes a descriptor, and CONFIG SET maxclients may ask for more of them later. */
@@ -213,9 +214,11 @@ static int run(struct serving *serving)
     if (status != OK || !fit) {
         say(serving, REPORT_ERROR, "%s", serving->why[0] != '\0' ? serving->why : error_text(status));
         systemd_start_failed();
-        /* A service manager is not to try wrong sockets or a refused join again, or a node of a superseded cluster. */
+        /* A service manager is not to try wrong sockets or a refused join again, or a node of a superseded or
+         * second cluster. */
         bool lasts = !fit || (status == ERROR_PERMISSION && serving->options.join != NULL) ||
-                     superseded_is_marked(&serving->options, serving->why, sizeof serving->why);
+                     superseded_is_marked(&serving->options, serving->why, sizeof serving->why) ||
+                     second_cluster_is_marked(&serving->options, serving->why, sizeof serving->why);
         return lasts ? CLI_USAGE : CLI_FAILED;
     }
     struct real_host *host = serving->host;

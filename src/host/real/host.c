@@ -14,6 +14,7 @@
 #include "base/error.h"
 #include "base/heap_system.h"
 #include "host/real/clock.h"
+#include "host/real/founding/founding.h"
 #include "host/real/host_internal.h"
 #include "host/real/host_options_note.h"
 #include "host/real/host_users.h"
@@ -405,6 +406,7 @@ static int make_transport(struct real_host *host, char *why, size_t why_size)
         .peer_count = count,
         .named = &host->named,
         .hear_notice = superseded_hear,
+        .hear_stranger = second_cluster_hear,
         .context = host,
     };
     return transport_create(&host->transport, &options, why, why_size);
@@ -412,7 +414,7 @@ static int make_transport(struct real_host *host, char *why, size_t why_size)
 
 static int make_parts(struct real_host *host, char *why, size_t why_size)
 {
-    if (superseded_is_marked(&host->options, why, why_size))
+    if (superseded_is_marked(&host->options, why, why_size) || second_cluster_is_marked(&host->options, why, why_size))
         return ERROR_WRONG_CLUSTER;
     int status = real_host_joins(&host->options) ? host_disks_open(host, why, why_size) : OK;
     if (status == OK && host->disk != NULL)
@@ -447,6 +449,8 @@ static int make_parts(struct real_host *host, char *why, size_t why_size)
         status = host_options_note_begin(host, past, why, why_size);
     if (status == OK)
         status = make_transport(host, why, why_size);
+    if (status == OK)
+        status = second_cluster_listen(host, past == PAST_EMPTY, why, why_size);
     if (status == OK && host->options.listen != NULL)
         status = clients_create(&host->clients, &host->loop, host->node, host->fronts[0], &host->report,
                                 host->options.listen, host_guard(host), why, why_size);
@@ -569,6 +573,7 @@ int real_host_create(struct real_host **out, const struct host_options *options,
     if (options->release != NULL)
         report(&host->report, REPORT_NOTICE, "this is %s", options->release);
     host_tell_findings(host);
+    copied_directory_forget_word(host);
     host_backup_recall(host);
     host->announcer = announcer_open(host);
     host_follow_rosters(host);

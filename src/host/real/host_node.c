@@ -20,6 +20,7 @@
 #include "base/panic.h"
 #include "contract/level.h"
 #include "host/real/clock.h"
+#include "host/real/founding/founding.h"
 #include "host/real/host_internal.h"
 #include "host/real/host_memory.h"
 #include "host/real/thread.h"
@@ -645,6 +646,7 @@ int host_make_node(struct real_host *host, char *why, size_t why_size)
     host->spec.hash_key[0] = hash_mix(identity, 1);
     host->spec.hash_key[1] = hash_mix(identity, 2);
     fill_node_options(host, identity);
+    copied_directory_look(host);
     host_warn_of_little_memory(host);
     const char *record = host->options.record, *build = host->options.build;
     if (record != NULL && record[0] != '\0')

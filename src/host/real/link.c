@@ -480,6 +480,9 @@ static void read_greeting(struct link *link)
     if (size == 0)
         return;
     link->greeted_as = greeting.node;
+    if (size < 0 && link->peer == NULL && link->transport->hear_stranger != NULL)
+        link->transport->hear_stranger(link->transport->context, span_of(link->received, link->received_size),
+                                       link->address);
     if (size == ERROR_BUSY && link->peer == NULL) { /* a refusal would tell it that it is not enrolled */
         report(link->transport->report, REPORT_VERBOSE, "closed the connection with %s: %s", link->address, why);
         link_close(link);

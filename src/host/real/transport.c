@@ -378,6 +378,7 @@ int transport_create(struct transport **out, const struct transport_options *opt
         .client = options->client,
         .signs = options->signs != NULL ? options->signs : socket_signs,
         .hear_notice = options->hear_notice,
+        .hear_stranger = options->hear_stranger,
         .context = options->context,
         .peers = peers,
         .named = options->named,

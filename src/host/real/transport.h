@@ -49,6 +49,8 @@ struct transport_options {
     /* Gets the notice of a promotion that comes in place of a greeting (promotion/promotion.h), and returns the answer.
      * NULL: it is refused like any stranger. */
     uint8_t (*hear_notice)(void *context, const uint8_t *notice, const char *from);
+    /* Gets each greeting that the node has refused from a process that dialled it. May be NULL. */
+    void (*hear_stranger)(void *context, struct span greeting, const char *from);
     void *context;
 };
 

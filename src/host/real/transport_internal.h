@@ -84,6 +84,7 @@ struct transport {
     bool tls_changed; /* and the connections that are there have not been judged by it */
     bool (*signs)(int fd, struct signs *out);
     uint8_t (*hear_notice)(void *context, const uint8_t *notice, const char *from);
+    void (*hear_stranger)(void *context, struct span greeting, const char *from);
     void *context;
     struct link *strangers;
     uint32_t stranger_count; /* of those that were accepted */

@@ -3,8 +3,8 @@
  * Has a new member forgotten promises? Numbers of groups are never used again, so a node that kept its disk has never
  * been in a group that is new to its note: START_FIRST. A node that lost its disk may have been in any group that was
  * created up to the moment at which it was filled from the others: those members start amnesiac. `first_from` in the
- * note is that bound: node_entered_index, or else the last index of default's log when its member counted again. Until
- * the node has either, it is "no bound yet". */
+ * note is that bound: node_entered_index of a learner, or else the last index of default's log when its member counted
+ * again. Until the node has either, it is "no bound yet". */
 #include "node/directory/hosting.h"
 
 #include <string.h>

@@ -3,6 +3,8 @@
  *     original_level.c finds the level at which a cluster of one began, if its identity is lost
  *     node_founders.c  refuses options that name other members than the directory has
  *     node_arrive.c    a node with an empty directory finds its cluster, or begins one with others
+ *     node_founding.c  a cluster is founded once
+ *     node_copied.c    a directory that may be a copy from an earlier time
  *     node_greeting.c  what connections begin with
  *     node_lives.c     what nodes tell each other of their starts and lost disks
  *     node_ports.c     and of their ports for clients
@@ -41,12 +43,16 @@ struct own_identity {
     struct node_ports ports;
     struct node_cluster_ports cluster_ports;
     struct front_ports fronts;
-    bool front_ports_due;   /* this and the next */
-    bool cluster_ports_due; /* only while ports_due is set too */
-    bool ports_due;         /* to be told */
-    int64_t lives_again_ns; /* to note a life */
-    int64_t greet_again_ns; /* the peers that are no members yet; 0: there are none */
-    uint64_t lives_digest;  /* of the lives that this node knows */
+    bool front_ports_due;    /* this and the next */
+    bool cluster_ports_due;  /* only while ports_due is set too */
+    bool ports_due;          /* to be told */
+    int64_t lives_again_ns;  /* to note a life */
+    int64_t greet_again_ns;  /* the peers that are no members yet; 0: there are none */
+    uint64_t lives_digest;   /* of the lives that this node knows */
+    uint32_t seeker;         /* a member that has looked for this node while it had no cluster; 0: none */
+    uint64_t seeker_cluster; /* the number of that member's cluster */
+    bool knows_copy_index;
+    uint64_t copy_index; /* that a copied directory has to reach in the first group */
 };
 
 /* What is known of another node's starts. */
@@ -80,6 +86,16 @@ void node_set_incarnation(struct node *node, uint64_t incarnation);
 /* original_level.c */
 /* Called after the checkpoints are loaded. If the files do not tell the level, node_restore_log may then refuse. */
 void node_recall_original_level(struct opening *opening);
+
+/* node_copied.c */
+/* Sets `copied` and `inodes` in the identity that is to be written. */
+void node_judge_inodes(struct opening *opening);
+/* True once the mark `copied` may be cleared. */
+bool node_copy_is_confirmed(struct node *node);
+
+/* node_greeting.c */
+/* Returns the node that these bytes of a connection look for, or 0 if they are no greeting or do not say. */
+uint32_t node_greeting_seeks(struct span bytes, struct greeting *out);
 
 /* node_lives.c */
 /* So many nodes must say the same of the cluster. */

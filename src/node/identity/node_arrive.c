@@ -9,6 +9,7 @@
  *     of them draws the cluster's number, stores the list of all with their present starts, and sends it. Nobody starts
  *     before all have stored it, or one that did so is a member already; and no list is ever replaced. Who finds a start
  *     in the list that its directory remembers has forgotten nothing: START_FIRST. Who finds an older one, or none, has.
+ *   - A node that a member of any cluster has looked for takes part in no new one (node_founding.c).
  *
  * If a disk is lost while the list is on its way, the others may wait for ever for the node that has lost it; then
  * nothing was ever acknowledged, and the cluster can be begun anew with empty directories. */
@@ -22,6 +23,7 @@
 #include "node/identity/identity_rules.h"
 #include "node/kernel/node_first_level.h"
 #include "node/node_arrival.h"
+#include "node/node_founding.h"
 
 enum { AGAIN_MS = 100, LIFE_SIZE = 12 };
 
@@ -256,13 +258,15 @@ static bool all_new(const struct node *node)
     bool founds = node->options->founds;
     for (uint32_t i = 0; i < node->peer_count; i++) {
         const struct peer *peer = &node->peers[i];
+        if (is_other(peer) && is_named(node, peer->id) && peer->connected && peer->card.standing == STANDING_MEMBER)
+            return false;
         if (!is_other(peer) || is_done_without(node, peer))
             continue;
         if (!is_new(peer))
             return false;
         founds = founds || peer->card.founds;
     }
-    return founds && !node_knows_rosters(node) && node->members[0]->role->votes;
+    return founds && identity_of(node)->seeker == 0 && !node_knows_rosters(node) && node->members[0]->role->votes;
 }
 
 static bool is_first(const struct node *node)
@@ -294,7 +298,7 @@ static void send_birth(struct node *node)
 static void found(struct node *node)
 {
     struct identity identity = node->identity;
-    identity.cluster = hash_mix(node->options->seed, node->options->cluster) | 1;
+    identity.cluster = founding_number(node->wall_ns, hash_mix(node->options->seed, node->options->cluster), true);
     identity.standing = STANDING_BORN;
     identity.incarnation = node->incarnation;
     identity.since = 0;
@@ -338,6 +342,8 @@ static bool may_be_beginning(const struct node *node)
 void node_arrive_birth(struct node *node, const struct node_birth *birth)
 {
     if (!node->arriving || node->identity.standing != STANDING_NEW || !may_be_beginning(node))
+        return;
+    if (identity_of(node)->seeker != 0 && identity_of(node)->seeker_cluster != birth->cluster)
         return;
     if (birth->lives.size % LIFE_SIZE != 0 || birth->lives.size / LIFE_SIZE > IDENTITY_LIVES_MAX ||
         birth->level < LEVEL_LIVES || birth->level > LEVEL_NEWEST || birth->cluster == 0) {
@@ -487,8 +493,11 @@ static bool member_waits(const struct node *node, struct text *out)
             text_add(out, member->spec->name);
             return true;
         }
-        text_add(out, status.doubts ? "the last write cannot be read (it counts as torn 30 s after the start)"
-                                    : "the disk was lost or damaged");
+        text_add(out, !status.doubts ? "the disk was lost or damaged"
+                      : node->identity.copied
+                          ? "the data directory may be an old copy (if it is certainly the latest, "
+                            "create the file data-is-current in it, and restart the node)"
+                          : "the last write cannot be read (it counts as torn 30 s after the start)");
         text_add(out, ". In group '");
         text_add(out, member->spec->name);
         text_add(out, "' the node does not count before it is filled from the others; missing answers of nodes: ");
@@ -527,6 +536,12 @@ bool node_waits(const struct node *node, char *out, size_t size)
     } else if (members > 0) {
         text_add(&text, "The node joins its cluster again once a majority of the others has answered; missing: ");
         list_silent(node, &text);
+    } else if (identity_of(node)->seeker != 0) {
+        text_add(&text, "It founds no cluster, because node ");
+        text_add_u64(&text, identity_of(node)->seeker);
+        text_add(&text, " has the data of one with this name and address. If most members have lost their disks, run "
+                        "`lockstep recover` on the directories that are left. To begin anew, stop the nodes that have "
+                        "data, and restart this one");
     } else if (news == others(node) && !all_new(node)) {
         text_add(&text, "So are those of all other nodes: start one of them with --init to begin a new cluster");
     } else {

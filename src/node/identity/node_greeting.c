@@ -98,6 +98,15 @@ static bool read_body(const struct header *header, struct span body, struct gree
     return node_card_decode(span_of(end + 1, body.size - out->client_address.size - 1), &out->card);
 }
 
+uint32_t node_greeting_seeks(struct span bytes, struct greeting *out)
+{
+    struct header header;
+    if (node_greeting_sender(bytes) == 0)
+        return 0;
+    header_decode(bytes.data, &header);
+    return read_body(&header, span_of(bytes.data + HEADER_SIZE, header.length), out) ? header.group : 0;
+}
+
 /* Two that know their clusters must know the same; one that looks for its cluster, or is a client, has no number
  * yet. */
 static bool same_cluster(const struct node *node, const struct node_card *card)

@@ -13,9 +13,9 @@
  *   - Messages of an earlier start than the present life's first are void.
  *   - A greeting names the starts that this one goes on from. If others know one that is not among them, its directory
  *     went back in time: it has forgotten, and begins a new life. Until then nothing that it says counts with those
- *     that know. So each node keeps the others' latest starts on its disk. (A copy of the latest start's directory
- *     cannot be recognised; nor an older one after IDENTITY_STARTS_MAX starts that nobody heard of.) The same holds
- *     when a node is told of a life of its own that its directory has not lived.
+ *     that know. So each node keeps the others' latest starts on its disk. The same holds when a node is told of a
+ *     life of its own that its directory has not lived. A copy of the latest start's directory cannot be recognised in
+ *     this way, nor an older one after IDENTITY_STARTS_MAX starts that nobody heard of: see node_copied.c.
  *
  * Where lies are masked, nobody believes one node's word: lives are not told there, since the protocol has its own way
  * of living with members that forgot, and what others know of this node's starts counts when k+1 of them say it. */
@@ -555,8 +555,9 @@ static bool all_noted_loss(const struct node *node)
 bool node_lives_are_recorded(const struct node *node)
 {
     const struct identity *identity = &node->identity;
-    return !node_can(node)->join_cluster || (!node->lives_due && !identity->forgot && identity->initialised &&
-                                             identity->boot == node->options->boot && !wal_is_torn(node->wal));
+    return !node_can(node)->join_cluster ||
+           (!node->lives_due && !identity->forgot && !identity->copied && identity->initialised &&
+            identity->boot == node->options->boot && !wal_is_torn(node->wal));
 }
 
 void node_lives_turn(struct node *node)
@@ -572,8 +573,11 @@ void node_lives_turn(struct node *node)
         identity.forgot = false;
     if (!identity.initialised && hosts_all && all_count(node))
         identity.initialised = true;
+    if (identity.copied && node_copy_is_confirmed(node))
+        identity.copied = false;
     bool noted = identity.boot == boot_to_note(node);
-    if (noted && identity.forgot == node->identity.forgot && identity.initialised == node->identity.initialised)
+    if (noted && identity.forgot == node->identity.forgot && identity.copied == node->identity.copied &&
+        identity.initialised == node->identity.initialised)
         return;
     if (node_identity_write(node, &identity) != OK)
         identity_of(node)->lives_again_ns = node->now_ns + AGAIN_S * NS_PER_S;

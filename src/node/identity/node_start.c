@@ -26,6 +26,7 @@
 #include "node/gateway/gateway.h"
 #include "node/identity/identity_internal.h"
 #include "node/identity/node_founders.h"
+#include "node/node_founding.h"
 #include "protocol/registry.h"
 #include "service/registry.h"
 #include "storage/aside.h"
@@ -291,7 +292,8 @@ static void renew_identity(struct opening *opening)
         identity->standing = node_can(node)->join_cluster ? STANDING_MEMBER : STANDING_NEW;
         identity->cluster = node_can(node)->join_cluster ? options->cluster : 0;
         if (options->peer_count == 0)
-            identity->cluster = hash_mix(options->seed, options->cluster) | 1;
+            identity->cluster = founding_number(options->wall_ns, hash_mix(options->seed, options->cluster),
+                                                opening->fresh && !opening->restoring[0].has_state);
         identity->initialised = true;
         identity->life_count = 0;
     }
@@ -454,6 +456,7 @@ static int open_directory(struct opening *opening)
     if (opening->fresh && opening->restoring[0].has_state)
         node_find(node, "the file identity is missing; it is made again");
     node_seat_peers(node);
+    node_judge_inodes(opening);
     judge_members(opening);
     node->arriving = arrives(opening);
     error = write_note(opening);

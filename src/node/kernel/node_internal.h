@@ -46,6 +46,8 @@ bool member_has_input(const struct member *member);
 int64_t member_chores_next_ns(const struct member *member);
 int64_t member_next_ns(const struct member *member);
 void member_start(struct member *member);
+/* For event_start. The doubt of a directory that may be an old copy does not end by itself. */
+int64_t node_doubt_ns(const struct node *node, bool is_torn);
 void node_step_message(struct node *node, struct peer *from, const uint8_t *bytes);
 void member_queue_state(struct member *member, const struct event_state *event, struct span part);
 struct member *node_member_of(const struct node *node, uint32_t group);

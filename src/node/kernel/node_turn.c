@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/panic.h"
+#include "base/time.h"
 #include "node/kernel/node_ahead.h"
 #include "node/kernel/node_assembly.h"
 #include "node/kernel/node_crowd.h"
@@ -554,12 +555,18 @@ void member_start(struct member *member)
     member_start_service(member);
 }
 
+int64_t node_doubt_ns(const struct node *node, bool is_torn)
+{
+    const int64_t century_ns = NS_PER_S * 3600 * 24 * 365 * 100;
+    return node->identity.copied ? century_ns : is_torn ? node->options->doubt_ns : 0;
+}
+
 /* Not the core of an instance that has ended. */
 static void start_member(struct member *member)
 {
     if (member->started)
         return;
-    member->start.doubt_ns = member->node->torn ? member->node->options->doubt_ns : 0;
+    member->start.doubt_ns = node_doubt_ns(member->node, member->node->torn);
     parts_on_member(member, MEMBER_UNSTARTED);
     if (!member->started)
         member_start(member);

@@ -172,7 +172,7 @@ static void hold_for_former_members(struct member *member)
 static void begin(struct member *member, const struct roster *known)
 {
     struct node *node = member->node;
-    /* The last write of the start before may have held a BEGIN, and promises. */
+    /* The last write of the start before may have held a BEGIN, and promises. So may what a copy lacks. */
     bool doubts = node->began_torn && known->seats[roster_place(known, member->spec->self)].start != node->incarnation;
     member_seat(member, known);
     member_renew_core(member, true);
@@ -184,7 +184,7 @@ static void begin(struct member *member, const struct roster *known)
     }
     hold_for_former_members(member);
     member_give_part(member);
-    start_core(member, doubts ? node->options->doubt_ns : 0);
+    start_core(member, doubts ? node_doubt_ns(node, true) : 0);
 }
 
 static void end(struct member *member, const struct roster *known)

@@ -2,7 +2,10 @@
  *
  * The learner sends the leader a *question*. The leader makes a linearizable read of its own, and answers with the
  * index of its state then. Once the learner has reached that index, it executes the reads that it had when it asked.
- * A question is named by its node's start and turn, so no answer is taken for that to a later one. */
+ * A question is named by its node's start and turn, so no answer is taken for that to a later one.
+ *
+ * A node that began with an empty directory also asks once for itself, as the question of turn 0. The answer lies
+ * behind the creation of every group that a former life can have known (directory/groups_members.c). */
 #include "base/time.h"
 #include "node/succession/succession_internal.h"
 
@@ -22,6 +25,9 @@ void member_take_reads(struct member *member, uint64_t first, uint32_t count)
 void member_hears_read_index(struct member *member, const struct read_index *answer)
 {
     struct learner_reads *reads = &succession_of(member)->reads;
+    struct rosters *rosters = rosters_of(member->node);
+    if (answer->turn == 0 && answer->start == member->node->incarnation && rosters->entered_index == 0)
+        rosters->entered_index = answer->index;
     for (struct read_question *at = reads->questions; at < reads->questions + reads->count; at++) {
         if (at->is_answered || at->turn != answer->turn || answer->start != member->node->incarnation)
             continue;
@@ -50,20 +56,40 @@ static void serve(struct member *member, struct learner_reads *reads)
                                                         .time_ns = last.time_ns});
 }
 
+static void send_question(struct member *member, const struct read_ask *question, bool is_overdue)
+{
+    const struct group_spec *spec = member->spec;
+    bool to_all = is_overdue || !node_reaches(member->node, member->orderer);
+    for (uint32_t i = 0; i < spec->member_count; i++)
+        if (spec->members[i] != spec->self && (to_all || spec->members[i] == member->orderer))
+            succession_send(member->node, spec->group, spec->members[i], READ_ASK, question);
+}
+
 /* The last question is replaced if it is overdue and there is no room for another. */
 static void ask(struct member *member, struct learner_reads *reads, bool is_overdue)
 {
     struct node *node = member->node;
-    const struct group_spec *spec = member->spec;
     const struct read_ask question = {node->counters.turns};
     reads->count -= reads->count == READ_QUESTIONS_MAX;
     reads->questions[reads->count++] = (struct read_question){.turn = question.turn, .end = reads->end};
     reads->again_ns = node->now_ns + member_patience_ns(member);
     reads->orderer = member->orderer;
-    bool to_all = is_overdue || !node_reaches(node, member->orderer);
-    for (uint32_t i = 0; i < spec->member_count; i++)
-        if (spec->members[i] != spec->self && (to_all || spec->members[i] == member->orderer))
-            succession_send(node, spec->group, spec->members[i], READ_ASK, &question);
+    send_question(member, &question, is_overdue);
+}
+
+bool member_asks_for_bound(struct member *member)
+{
+    struct node *node = member->node;
+    struct learner_reads *reads = &succession_of(member)->reads;
+    if (node->first_from != FIRST_FROM_UNKNOWN || member != node->members[0] || !member_learns(member) ||
+        !group_can(member->spec)->serve_outsiders)
+        return false;
+    for (const struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++)
+        if (peer->connected && peer_is_node(peer) && peer->card.level < LEVEL_REPLICAS)
+            return false;
+    if (rosters_of(node)->entered_index == 0 && member_repeats(member, &reads->bound_again_ns))
+        send_question(member, &(struct read_ask){0}, false);
+    return true;
 }
 
 void member_reads_turn(struct member *member)

@@ -91,10 +91,13 @@ static bool may_leave(const struct member *member, uint32_t id)
 
 bool member_life_is_untold(const struct member *member)
 {
+    const struct node *node = member->node;
+    bool needs_start = node->identity.copied && member == node->members[0] && member->role->is_fed;
+    uint64_t since = needs_start ? node->incarnation : node->identity.since;
     for (uint32_t i = 0; i < member->sessions.count; i++)
         if (member->sessions.sessions[i].node == member->spec->self)
-            return member->sessions.sessions[i].incarnation < member->node->identity.since;
-    return member->node->identity.since > 0;
+            return member->sessions.sessions[i].incarnation < since;
+    return since > 0;
 }
 
 /* Where lies are masked, members that have heard of different starts would never say the same. So one whose STOP has
@@ -139,12 +142,30 @@ static void queue_ready(struct member *member, const struct word *ready)
         succession_of(member)->ready_end = lane->next_number;
 }
 
+/* A node that leaves its cluster says so in each group once it has executed the change. If it lags for long, and has no
+ * clients left, it asks the members to say it, as one does whose member is suspended. */
+static void leave_if_lagging(struct member *member)
+{
+    struct node *node = member->node;
+    struct succession *state = succession_of(member);
+    const struct roster *known = node_known_roster(node, member->spec->group);
+    bool lags = state->plan.roster.instance < known->instance || member->adopting.phase != ADOPT_NONE;
+    if (!lags || !roster_has(known, member->spec->self, SEAT_LEAVES) || !succession_of(node->members[0])->let_go)
+        state->give_up_ns = 0;
+    else if (state->give_up_ns == 0)
+        state->give_up_ns = node->now_ns + GONE_TIMEOUTS * member->spec->tuning.election_timeout_ns;
+    else if (member_repeats(member, &state->give_up_ns))
+        node_tell_suspended(node, member->spec->group);
+}
+
 void member_plan_turn(struct member *member)
 {
     struct succession *state = succession_of(member);
     if (!roster_has(node_known_roster(member->node, member->spec->group), member->spec->self, SEAT_LEAVES))
         state->let_go = false;
-    if (member->instance.stopped || member->orderer == 0 || member->adopting.phase != ADOPT_NONE)
+    leave_if_lagging(member);
+    if (member->instance.stopped || member->orderer == 0 || member->adopting.phase != ADOPT_NONE ||
+        member_asks_for_bound(member))
         return;
     uint8_t starts[UNTOLD_STARTS_BYTES_MAX];
     struct word word = word_due(member, starts);

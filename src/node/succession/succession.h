@@ -89,6 +89,9 @@ bool member_follows(const struct member *member);
 /* An index of the first group that is later than all that a former life of this node can have seen, and not later than
  * the moment at which it became `ready` (struct cluster_node). A node finds it while it has no vote there. 0: none. */
 uint64_t node_entered_index(const struct node *node);
+/* True until the group has executed a command of this node's present life. For a learner of the first group whose
+ * directory may be an old copy, that must be a command of this start. */
+bool member_life_is_untold(const struct member *member);
 /* Peers and keys become those of the first roster. */
 void node_seat_peers(struct node *node);
 

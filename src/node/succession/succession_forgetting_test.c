@@ -176,10 +176,11 @@ static void learners_of_default_vote_in_a_new_shard(void **state)
 static bool loses_commands_of_newcomers(struct bench *unused, const struct header *header)
 {
     (void)unused;
-    return header->group == DEFAULT && header->kind == HEADER_CLIENT && header->sender > CLUSTER;
+    bool asks = header->kind == HEADER_CLIENT || (header->kind == HEADER_NODE && header->type == READ_ASK);
+    return header->group == DEFAULT && asks && header->sender > CLUSTER;
 }
 
-/* A node finds the bound of its promises by a command of its own in `default`. */
+/* A node finds the bound of its promises by a question or a command of its own in `default`. */
 static void a_shard_is_split_while_its_next_members_lack_the_bound(void **state)
 {
     (void)state;

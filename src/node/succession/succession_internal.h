@@ -154,8 +154,6 @@ struct span plan_untold_starts(const struct member *member, uint8_t out[UNTOLD_S
 
 /* plan_turn.c */
 void member_plan_turn(struct member *member);
-/* It has begun a new one since its last command. */
-bool member_life_is_untold(const struct member *member);
 
 /* instance.c */
 /* The specification becomes that of the roster. */
@@ -278,6 +276,9 @@ uint32_t member_age_ms(const struct member *member);
 /* learner_read.c */
 void member_take_reads(struct member *member, uint64_t first, uint32_t count);
 void member_reads_turn(struct member *member);
+/* True while a learner of the first group has not noted up to where a former life may have promised something. It asks
+ * the leader then, and must say nothing, since its first command makes it count as ready for new groups. */
+bool member_asks_for_bound(struct member *member);
 void member_hears_read_ask(struct member *member, const struct header *header, const struct read_ask *question);
 void member_hears_read_index(struct member *member, const struct read_index *answer);
 

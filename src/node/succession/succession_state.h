@@ -76,7 +76,8 @@ enum { READ_QUESTIONS_MAX = 8 };
 struct learner_reads {
     uint64_t end; /* behind the numbers that it was handed */
     int64_t again_ns;
-    uint32_t orderer; /* when it asked last */
+    int64_t bound_again_ns; /* see member_asks_for_bound */
+    uint32_t orderer;       /* when it asked last */
     uint32_t count;
     struct read_question {
         uint64_t turn, end;
@@ -99,8 +100,9 @@ struct succession {
     int64_t say_ns, planned_ns;
     uint64_t ready_end; /* the number behind the last READY that was queued behind overdue requests */
     bool let_go, steps_down;
-    bool began_alone; /* in a cluster of one, whose start has refused every loss that was not accepted */
-    bool is_founding; /* its state is not yet in a checkpoint (instance_alone.c) */
+    int64_t give_up_ns; /* when a member that leaves and lags stops waiting to catch up; 0: it does not lag */
+    bool began_alone;   /* in a cluster of one, whose start has refused every loss that was not accepted */
+    bool is_founding;   /* its state is not yet in a checkpoint (instance_alone.c) */
 
     bool members_are_guessed; /* its specification was made while member_lacks_founders held */
 

@@ -17,6 +17,7 @@
 #include "host/real/durable.h"
 #include "host/real/host_internal.h"
 #include "host/real/promotion/promotion.h"
+#include "node/node_founding.h"
 #include "protocol/registry.h"
 #include "service/broker/broker_wire.h"
 #include "service/directory/directory_shards.h"
@@ -387,7 +388,7 @@ static void lay_out(struct new_cluster *cluster, const struct new_cluster_wish *
     cluster->count = wish->nodes != 0 ? wish->nodes : cluster->former_count;
     cluster->voters = up_voters_among(cluster->count);
     cluster->refounding = (struct refounding){
-        .cluster = host_draw_seed() | 1,
+        .cluster = founding_number(clock_wall_ns(), host_draw_seed(), false),
         .protocol = wish->protocol != NULL ? protocol_find(wish->protocol) : status.origin->protocol,
         .tag = status.origin->tag,
         .birth_level = status.origin->birth_level,

@@ -33,9 +33,17 @@ set -- server --config /chart/lockstep.conf --advertise "$(host "$pod"):7001"
 
 [ ! -e /data/joined ] || exec lockstep "$@" --join "$contacts"
 
-# If a contact answers, there is a cluster. If none does, --init founds one only when the volumes of all founders are
-# empty.
-if [ "$pod" -le $FOUNDERS ] && { [ -e /data/inventory ] || ! pod_nodes "$contacts" >/dev/null 2>&1; }; then
+# There is a cluster if a contact answers, or if a pod after the founders exists, since the controller adds those only
+# to a cluster that runs.
+has_cluster() {
+    for each in $((FOUNDERS + 1)) $((FOUNDERS + 2)); do
+        ! getent hosts "$(host "$each")" >/dev/null || return 0
+    done
+    pod_nodes "$contacts" >/dev/null 2>&1
+}
+
+# --init founds one only when the volumes of all founders are empty.
+if [ "$pod" -le $FOUNDERS ] && { [ -e /data/identity ] || [ -e /data/inventory ] || ! has_cluster; }; then
     exec lockstep "$@" --id "$pod" --peers "$peers" --init
 fi
 

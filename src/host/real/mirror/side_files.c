@@ -15,6 +15,7 @@
 
 #include "host/real/disk_home.h"
 #include "host/real/durable.h"
+#include "host/real/founding/founding.h"
 #include "host/real/host_options_note.h"
 #include "host/real/kept_users.h"
 #include "host/real/promotion/promotion.h"
@@ -222,6 +223,8 @@ bool side_copy_all(const char *from, const char *to, bool replace)
     if ((replace || side_has_better_users(from, to)) && !side_copy_file(from, to, "users"))
         return false;
     if ((replace || !exists(to, SUPERSEDED_FILE)) && !side_copy_file(from, to, SUPERSEDED_FILE))
+        return false;
+    if ((replace || !exists(to, SECOND_CLUSTER_FILE)) && !side_copy_file(from, to, SECOND_CLUSTER_FILE))
         return false;
     return copy_keys(from, to, replace) && copy_lasting(from, to, "last-backup", replace) &&
            copy_lasting(from, to, OPTIONS_NOTE_FILE, replace);
