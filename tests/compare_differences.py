@@ -284,18 +284,6 @@ def watched_consumer_groups(words):
     return [] if words[1].startswith((b"stream", b"feed")) else [words]
 
 
-@detour("INCRBYFLOAT HINCRBYFLOAT")
-def long_double(words):
-    """Redis' sums have more digits; those of the grammar's own fractions are exact in both."""
-    return [words] if b"FLOAT" in words and len(words[-1]) < 10 else []
-
-
-@detour("INCREX")
-def long_double_within_bounds(words):
-    """The same."""
-    return [] if b"BYFLOAT" in words and (b"FLOAT" not in words or b"9" * 20 in words) else [words]
-
-
 # --- between any two servers ---
 
 @rule("KEYS HKEYS HVALS HGETALL SMEMBERS SINTER SUNION SDIFF SPOP")

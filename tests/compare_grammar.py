@@ -19,7 +19,7 @@ WORDS = {name: words.split(" ") for name, words in {
     "value": f"a b c a b 0 1 2 -7 300 007  \0\xff\r\n mediumsized {'long' * 20} {'huge' * 450}",
     "name": f"a b c d e a b c 1 2 3  ab mediumsized {'long' * 20}",
     "integer": f"0 1 2 3 1 2 3 -1 128 -129 70000 5000000000 {LARGEST} {SMALLEST}",
-    "fraction": "1 0.5 -2.25 1e3 0 inf",
+    "fraction": "1 0.5 -2.25 1e3 0 inf 0.1 -1.1 1e-7 9007199254740993",
     "index": "0 0 1 2 3 5 -1 -1 -2 -4 100 -100",
     "count": "0 1 1 2 2 3 5 1000",
     "draws": "0 1 2 -1 -5 1000",

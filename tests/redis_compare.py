@@ -66,19 +66,6 @@ def time_passes(words, redis, ours):
     return redis >= 0 and abs(redis - ours) <= tolerance
 
 
-def float_digits(words, redis, ours):
-    """INCRBYFLOAT computes in IEEE double, Redis in long double with 17 digits."""
-    if words[0].upper() not in (b"INCRBYFLOAT", b"GET") or not words[1:]:
-        return False
-    if words[0].upper() == b"INCRBYFLOAT" and isinstance(redis, Error) != isinstance(ours, Error):
-        return True  # the range of a double is smaller
-    try:
-        a, b = float(redis), float(ours)
-    except (TypeError, ValueError):
-        return False
-    return b"float" in words[1] and abs(a - b) <= 1e-14 * max(abs(a), abs(b), 1e-300)
-
-
 def order_of_keys(words, redis, ours):
     """Keys come in the order of another hash."""
     if words[0].upper() != b"KEYS" or not isinstance(redis, list) or not isinstance(ours, list):
@@ -127,7 +114,7 @@ def long_error_text(words, redis, ours):
     return both and len(ours) > 100 and redis.startswith(ours)
 
 
-DEVIATIONS = [time_passes, float_digits, order_of_keys, one_database, unknown_command_text, latest_deadline, draw,
+DEVIATIONS = [time_passes, order_of_keys, one_database, unknown_command_text, latest_deadline, draw,
               about_the_server, expired_but_counted, long_error_text]
 
 # --- the script ---
@@ -756,7 +743,7 @@ class Comparison:
 
 
 # Where the script's answers may differ, so do the figures.
-OTHER_FIGURES = {"select", "incrbyfloat"}
+OTHER_FIGURES = {"select"}
 
 
 def figures(client):

@@ -1,6 +1,8 @@
 /* Exact natural numbers. */
 #include "base/big.h"
 
+#include <string.h>
+
 #include "base/panic.h"
 
 static void trim(struct big *big)
@@ -21,6 +23,12 @@ void big_set(struct big *big, uint64_t value)
     big->limbs[1] = (uint32_t)(value >> 32);
     big->size = 2;
     trim(big);
+}
+
+void big_copy(struct big *big, const struct big *other)
+{
+    big->size = other->size;
+    memcpy(big->limbs, other->limbs, other->size * sizeof other->limbs[0]);
 }
 
 void big_multiply_add(struct big *big, uint32_t factor, uint32_t addend)
@@ -110,4 +118,41 @@ unsigned big_bit_count(const struct big *big)
     if (big->size == 0)
         return 0;
     return big->size * 32 - (unsigned)__builtin_clz(big->limbs[big->size - 1]);
+}
+
+uint32_t big_divide(struct big *big, uint32_t divisor)
+{
+    uint64_t rest = 0;
+    for (unsigned index = big->size; index-- > 0;) {
+        rest = rest << 32 | big->limbs[index];
+        big->limbs[index] = (uint32_t)(rest / divisor);
+        rest %= divisor;
+    }
+    trim(big);
+    return (uint32_t)rest;
+}
+
+uint64_t big_quotient(struct big *numerator, struct big *denominator, int64_t *exponent)
+{
+    /* Scale so that numerator / denominator lies in [1, 2): then each step gives one bit, the first of them 1. */
+    int shift = (int)big_bit_count(denominator) - (int)big_bit_count(numerator);
+    if (shift >= 0)
+        big_shift_left(numerator, (unsigned)shift);
+    else
+        big_shift_left(denominator, (unsigned)-shift);
+    if (big_compare(numerator, denominator) < 0) {
+        big_shift_left(numerator, 1);
+        shift++;
+    }
+    uint64_t mantissa = 0;
+    for (unsigned bit = 0; bit < 64; bit++) {
+        mantissa <<= 1;
+        if (big_compare(numerator, denominator) >= 0) {
+            big_subtract(numerator, denominator);
+            mantissa |= 1;
+        }
+        big_shift_left(numerator, 1);
+    }
+    *exponent = -63 - (int64_t)shift;
+    return mantissa;
 }

@@ -12,6 +12,7 @@
 #include <float.h>
 
 #include "base/big.h"
+#include "base/number_reader.h"
 #include "base/panic.h"
 
 _Static_assert(FLT_EVAL_METHOD == 0, "doubles are computed as doubles");
@@ -23,19 +24,6 @@ _Static_assert(DBL_MANT_DIG == 53 && DBL_MAX_EXP == 1024, "doubles are IEEE 754 
 /* With 768 significant digits it is settled on which side of every halfway point between two doubles a number lies;
  * what follows only matters for whether it is all zeros. */
 #define DIGITS_MAX 800
-
-/* An exponent so large that what is added to it by digits changes nothing. */
-#define EXPONENT_LIMIT (INT64_C(1) << 58)
-
-__extension__ typedef unsigned __int128 wide;
-
-static uint64_t ten_to(unsigned power)
-{
-    uint64_t value = 1;
-    while (power-- > 0)
-        value *= 10;
-    return value;
-}
 
 static double double_of(uint64_t bits)
 {
@@ -49,58 +37,6 @@ static uint64_t bits_of(double value)
     uint64_t bits;
     memcpy(&bits, &value, sizeof bits);
     return bits;
-}
-
-/* What is being read. */
-struct reader {
-    struct span text;
-    size_t at;
-};
-
-/* The next byte in lower case, 0 at the end: no byte that matters here is 0. */
-static uint8_t peek(const struct reader *reader)
-{
-    if (reader->at == reader->text.size)
-        return 0;
-    uint8_t byte = reader->text.data[reader->at];
-    return byte >= 'A' && byte <= 'Z' ? (uint8_t)(byte + 32) : byte;
-}
-
-static bool accept(struct reader *reader, uint8_t wanted)
-{
-    if (peek(reader) != wanted)
-        return false;
-    reader->at++;
-    return true;
-}
-
-/* True when exactly `word` is left, in any case. */
-static bool rest_is(const struct reader *reader, const char *word)
-{
-    struct reader ahead = *reader;
-    for (; *word != '\0'; word++) {
-        if (!accept(&ahead, (uint8_t)*word))
-            return false;
-    }
-    return ahead.at == ahead.text.size;
-}
-
-/* Reads what follows an 'e' or 'p'; saturates. False when there is no digit. */
-static bool read_exponent(struct reader *reader, int64_t *exponent)
-{
-    bool negative = accept(reader, '-');
-    if (!negative)
-        (void)accept(reader, '+');
-    if (peek(reader) < '0' || peek(reader) > '9')
-        return false;
-    int64_t value = 0;
-    for (uint8_t byte = peek(reader); byte >= '0' && byte <= '9'; byte = peek(reader)) {
-        if (value < EXPONENT_LIMIT / 10)
-            value = value * 10 + (byte - '0');
-        reader->at++;
-    }
-    *exponent = negative ? -value : value;
-    return true;
 }
 
 /* Rounds mantissa * 2^exponent, plus something less than 1 * 2^exponent when `inexact`, to the nearest double, ties to
@@ -179,33 +115,6 @@ static bool read_decimal(struct reader *reader, struct decimal *decimal)
     return true;
 }
 
-/* numerator / denominator to 64 significant bits: the quotient is about mantissa * 2^exponent. Destroys both. */
-static uint64_t divide(struct big *numerator, struct big *denominator, int64_t *exponent, bool *inexact)
-{
-    /* Scale so that numerator / denominator lies in [1, 2): then each step gives one bit, the first of them 1. */
-    int shift = (int)big_bit_count(denominator) - (int)big_bit_count(numerator);
-    if (shift >= 0)
-        big_shift_left(numerator, (unsigned)shift);
-    else
-        big_shift_left(denominator, (unsigned)-shift);
-    if (big_compare(numerator, denominator) < 0) {
-        big_shift_left(numerator, 1);
-        shift++;
-    }
-    uint64_t mantissa = 0;
-    for (unsigned bit = 0; bit < 64; bit++) {
-        mantissa <<= 1;
-        if (big_compare(numerator, denominator) >= 0) {
-            big_subtract(numerator, denominator);
-            mantissa |= 1;
-        }
-        big_shift_left(numerator, 1);
-    }
-    *exponent = -63 - (int64_t)shift;
-    *inexact = numerator->size != 0;
-    return mantissa;
-}
-
 /* Numbers of few digits are exact as doubles, and so are powers of ten up to 10^22: one operation on two of them rounds
  * once, correctly. */
 static bool decimal_to_bits_fast(const struct decimal *decimal, uint64_t *bits)
@@ -265,16 +174,8 @@ static bool decimal_to_bits(const struct decimal *decimal, uint64_t *bits)
     else
         big_multiply_power_of_ten(&denominator, (unsigned)-decimal->exponent);
     int64_t exponent;
-    bool inexact;
-    uint64_t mantissa = divide(&numerator, &denominator, &exponent, &inexact);
-    return round_to_bits(mantissa, exponent, inexact, bits);
-}
-
-static int hexadecimal_value(uint8_t byte)
-{
-    if (byte >= '0' && byte <= '9')
-        return byte - '0';
-    return byte >= 'a' && byte <= 'f' ? byte - 'a' + 10 : -1;
+    uint64_t mantissa = big_quotient(&numerator, &denominator, &exponent);
+    return round_to_bits(mantissa, exponent, numerator.size != 0, bits);
 }
 
 /* Reads what follows "0x", up to the end of the text. */
@@ -388,7 +289,8 @@ static void printer_init(struct printer *printer, uint64_t mantissa, int exponen
 /* Is what is left so close to a whole that it may be rounded up to one? */
 static bool high_enough(const struct printer *printer)
 {
-    struct big sum = printer->rest;
+    struct big sum;
+    big_copy(&sum, &printer->rest);
     big_add(&sum, &printer->above);
     int order = big_compare(&sum, &printer->denominator);
     return order > 0 || (order == 0 && printer->bounds_included);
@@ -433,7 +335,8 @@ static unsigned next_digit(struct printer *printer)
 /* Is the rest nearer to one than to nothing? A tie goes to the even digit. */
 static bool rounds_up(const struct printer *printer, unsigned digit)
 {
-    struct big twice = printer->rest;
+    struct big twice;
+    big_copy(&twice, &printer->rest);
     big_shift_left(&twice, 1);
     int order = big_compare(&twice, &printer->denominator);
     return order > 0 || (order == 0 && digit % 2 != 0);

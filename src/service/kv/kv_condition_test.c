@@ -27,7 +27,10 @@ static void a_refused_increment_changes_nothing(void **state)
     expect(test, "INCREX n EX 99 ENX", "*2|:4|:1|");
     expect(test, "TTL n", ":10|");
     expect(test, "INCREX f BYFLOAT 0.1", "*2|,0.1|,0.1|");
-    expect(test, "INCREX f BYFLOAT 0.2", "*2|,0.30000000000000004|,0.2|");
+    expect(test, "INCREX f BYFLOAT 0.2", "*2|,0.3|,0.2|");
+    test->level = LEVEL_LONG_FLOATS - 1;
+    expect(test, "INCREX old BYFLOAT 0.1", "*2|,0.1|,0.1|");
+    expect(test, "INCREX old BYFLOAT 0.2", "*2|,0.30000000000000004|,0.2|");
     kv_test_free(test);
 }
 

@@ -1,15 +1,14 @@
 /* INCREX: an increment within bounds, together with an expiry.
  *
  * A result outside the bounds changes nothing, not even the expiry, unless SATURATE moves it to the nearest bound. The
- * limits of the type are the bounds by default. BYFLOAT computes in IEEE double, as INCRBYFLOAT does (kv_number.c). */
-#include <float.h>
-
+ * limits of the type are the bounds by default. */
+#include "service/kv/kv_float.h"
 #include "service/kv/kv_option.h"
 
 /* All numbers of one command are of the same type. */
 union amount {
     int64_t integer;
-    double real;
+    union kv_float real;
 };
 
 struct bound {
@@ -36,7 +35,7 @@ struct outcome {
 
 static bool read_amount(struct kv_call *call, bool is_real, struct span text, const char *name, union amount *out)
 {
-    if (is_real ? number_parse_double(text, &out->real) : number_parse_i64(text, &out->integer))
+    if (is_real ? kv_float_parse(call->kv, text, &out->real) : number_parse_i64(text, &out->integer))
         return true;
     kv_call_error_with(call, "ERR ", span_string(name),
                        is_real ? " is not a valid float" : " is not an integer or out of range");
@@ -48,7 +47,7 @@ static bool read_by(struct kv_call *call, struct increment *increment, bool is_r
     increment->by_given = true;
     increment->is_real = is_real;
     return read_amount(call, is_real, kv_call_next(call), "Increment", &increment->by) &&
-           (!is_real || __builtin_isfinite(increment->by.real) ||
+           (!is_real || kv_float_is_finite(call->kv, increment->by.real) ||
             !kv_call_failed(call, "ERR BYFLOAT increment cannot be Infinity"));
 }
 
@@ -78,12 +77,14 @@ static bool read_bounds(struct kv_call *call, struct increment *increment)
 {
     struct bound *lower = &increment->lower, *upper = &increment->upper;
     bool is_real = increment->is_real;
-    lower->amount = is_real ? (union amount){.real = -DBL_MAX} : (union amount){.integer = INT64_MIN};
-    upper->amount = is_real ? (union amount){.real = DBL_MAX} : (union amount){.integer = INT64_MAX};
+    lower->amount = is_real ? (union amount){.real = kv_float_negate(call->kv, kv_float_max(call->kv))}
+                            : (union amount){.integer = INT64_MIN};
+    upper->amount = is_real ? (union amount){.real = kv_float_max(call->kv)} : (union amount){.integer = INT64_MAX};
     if ((lower->given && !read_amount(call, is_real, lower->text, "LBOUND", &lower->amount)) ||
         (upper->given && !read_amount(call, is_real, upper->text, "UBOUND", &upper->amount)))
         return false;
-    bool crossed = is_real ? lower->amount.real > upper->amount.real : lower->amount.integer > upper->amount.integer;
+    bool crossed = is_real ? kv_float_is_less(call->kv, upper->amount.real, lower->amount.real)
+                           : lower->amount.integer > upper->amount.integer;
     return !crossed || !kv_call_failed(call, "ERR LBOUND can't be greater than UBOUND");
 }
 
@@ -115,21 +116,23 @@ static const char *add_integers(const struct increment *increment, const struct 
                                                                                 : NULL;
 }
 
-static const char *add_reals(const struct increment *increment, const struct entry *entry, struct outcome *out)
+static const char *add_reals(struct kv *kv, const struct increment *increment, const struct entry *entry,
+                             struct outcome *out)
 {
-    double old = 0, lower = increment->lower.amount.real, upper = increment->upper.amount.real;
-    if (entry != NULL && !number_parse_double(entry_value(entry), &old))
+    union kv_float old = {0}, lower = increment->lower.amount.real, upper = increment->upper.amount.real;
+    if (entry != NULL && !kv_float_parse(kv, entry_value(entry), &old))
         return KV_ERROR_FLOAT;
-    if (!__builtin_isfinite(old))
+    if (!kv_float_is_finite(kv, old))
         return "ERR value cannot be Infinity";
-    double sum = old + increment->by.real;
-    bool outside = sum > upper || sum < lower;
-    out->refused = outside && !increment->saturates;
-    out->value.real = out->refused ? old : sum > upper ? upper : sum < lower ? lower : sum;
-    /* Subtracting would show the rounding of the sum, so an increment that was applied in full is reported as it came.
-     */
-    out->added.real = outside || sum == old ? out->value.real - old : increment->by.real;
-    bool finite = __builtin_isfinite(out->value.real) && __builtin_isfinite(out->added.real);
+    union kv_float sum = kv_float_add(kv, old, increment->by.real);
+    bool above = kv_float_is_less(kv, upper, sum), below = kv_float_is_less(kv, sum, lower);
+    out->refused = (above || below) && !increment->saturates;
+    out->value.real = out->refused ? old : above ? upper : below ? lower : sum;
+    out->added.real = kv_float_add(kv, out->value.real, kv_float_negate(kv, old));
+    /* With doubles the difference would show the rounding of the sum, so a whole increment is reported as it came. */
+    if (!kv_floats_are_long(kv) && !above && !below && sum.narrow != old.narrow)
+        out->added.real = increment->by.real;
+    bool finite = kv_float_is_finite(kv, out->value.real) && kv_float_is_finite(kv, out->added.real);
     return finite ? NULL : "ERR applied increment would be Infinity";
 }
 
@@ -143,8 +146,9 @@ static bool store(struct kv_call *call, const struct increment *increment, struc
     int64_t deadline_ms = expires ? increment->deadline_ms : increment->persists ? KV_NEVER : old_ms;
     if (expires && deadline_ms <= call->kv->now_ms)
         return kv_call_delete(call, spot);
-    char text[NUMBER_DOUBLE_SIZE_MAX];
-    size_t size = increment->is_real ? number_print_double(text, value.real) : number_print_i64(text, value.integer);
+    char text[KV_FLOAT_SIZE_MAX];
+    size_t size = increment->is_real ? kv_float_print(call->kv, text, value.real)
+                                     : number_print_i64(text, value.integer);
     if (kv_call_failed(call, kv_store_put(call, spot, span_of(text, size), deadline_ms)))
         return false;
     kv_notify(call->kv, spot, NOTIFY_STRING, increment->is_real ? "incrbyfloat" : "incrby");
@@ -160,8 +164,8 @@ static void answer_amount(struct kv_call *call, bool is_real, union amount amoun
         kv_call_count(call, amount.integer);
         return;
     }
-    char text[NUMBER_DOUBLE_SIZE_MAX + 3] = ",";
-    size_t size = 1 + number_print_double(text + 1, amount.real);
+    char text[KV_FLOAT_SIZE_MAX + 3] = ",";
+    size_t size = 1 + kv_float_print(call->kv, text + 1, amount.real);
     text[size++] = '\r';
     text[size++] = '\n';
     (void)reply_append(call->reply, span_of(text, size));
@@ -176,7 +180,8 @@ void kv_increx(struct kv_call *call)
         return;
     struct spot spot = kv_call_find(call, key);
     if (!kv_call_holds(call, &spot, TYPE_STRING) ||
-        kv_call_failed(call, (increment.is_real ? add_reals : add_integers)(&increment, spot.entry, &outcome)))
+        kv_call_failed(call, increment.is_real ? add_reals(call->kv, &increment, spot.entry, &outcome)
+                                               : add_integers(&increment, spot.entry, &outcome)))
         return;
     if (!outcome.refused && !store(call, &increment, &spot, outcome.value))
         return;

@@ -1,8 +1,5 @@
-/* Commands that compute with the number that a key holds.
- *
- * INCRBYFLOAT computes in IEEE double, in which all members agree on every digit; Redis computes in the machine's long
- * double, and prints 17 digits of it. */
-#include "service/kv/kv_call.h"
+/* Commands that compute with the number that a key holds. */
+#include "service/kv/kv_float.h"
 
 /* Puts the text of a number under a key that keeps its deadline. False after an answered error. */
 static bool put_number(struct kv_call *call, struct spot *spot, const char *text, size_t size, const char *event)
@@ -62,31 +59,25 @@ void kv_decrby(struct kv_call *call)
         add_integer(call, &spot, -by);
 }
 
-/* Not a number, or beyond the largest one. */
-static bool is_finite(double value)
-{
-    return value - value == 0;
-}
-
 void kv_incrbyfloat(struct kv_call *call)
 {
     struct spot spot = kv_call_find(call, kv_call_next(call));
-    double value = 0;
-    double by;
+    struct kv *kv = call->kv;
+    union kv_float value = {0}, by;
     if (!kv_call_holds(call, &spot, TYPE_STRING))
         return;
-    if ((spot.entry != NULL && !number_parse_double(entry_value(spot.entry), &value)) ||
-        !number_parse_double(kv_call_next(call), &by)) {
+    if ((spot.entry != NULL && !kv_float_parse(kv, entry_value(spot.entry), &value)) ||
+        !kv_float_parse(kv, kv_call_next(call), &by)) {
         kv_call_error(call, KV_ERROR_FLOAT);
         return;
     }
-    value += by;
-    if (!is_finite(value)) {
+    value = kv_float_add(kv, value, by);
+    if (!kv_float_is_finite(kv, value)) {
         kv_call_error(call, "ERR increment would produce NaN or Infinity");
         return;
     }
-    char text[NUMBER_DOUBLE_SIZE_MAX];
-    size_t size = number_print_double(text, value);
+    char text[KV_FLOAT_SIZE_MAX];
+    size_t size = kv_float_print(kv, text, value);
     if (put_number(call, &spot, text, size, "incrbyfloat"))
         kv_call_bulk(call, span_of(text, size));
 }

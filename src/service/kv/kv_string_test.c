@@ -178,7 +178,16 @@ static void test_numbers(void **state)
     expect(t, "SET h abc", "+OK|");
     expect(t, "INCRBYFLOAT h 1", "-ERR value is not a valid float|");
     expect(t, "SET h 1e308", "+OK|");
+    expect(t, "SET small 0.1", "+OK|");
+    t->level = LEVEL_LONG_FLOATS - 1;
     expect(t, "INCRBYFLOAT h 1e308", "-ERR increment would produce NaN or Infinity|");
+    expect(t, "INCRBYFLOAT small 0.2", "$19|0.30000000000000004|");
+    t->level = 0;
+    expect(t, "SET small 0.1", "+OK|");
+    expect(t, "INCRBYFLOAT small 0.2", "$3|0.3|");
+    expect(t, "HINCRBYFLOAT hash f 9007199254740993", "$16|9007199254740993|");
+    expect(t, "SET h 1e4932", "+OK|");
+    expect(t, "INCRBYFLOAT h 1e4932", "-ERR increment would produce NaN or Infinity|");
     expect(t, "EXPIRE f 10", ":1|");
     expect(t, "INCRBYFLOAT f 1", "$3|6.6|");
     expect(t, "TTL f", ":10|");

@@ -1,6 +1,7 @@
 /* Commands on hashes that name no deadline. Setting a field takes its deadline away; computing with it does not. */
 #include "service/kv/hash/kv_hash.h"
 #include "service/kv/kv_draw.h"
+#include "service/kv/kv_float.h"
 
 /* False after an answered error. */
 static bool set_pairs(struct kv_call *call, int64_t *added)
@@ -78,24 +79,27 @@ void kv_hincrby(struct kv_call *call)
     }
 }
 
-/* In IEEE double, as INCRBYFLOAT. */
 void kv_hincrbyfloat(struct kv_call *call)
 {
     struct span key = kv_call_next(call), name = kv_call_next(call);
     struct kv_value hash;
     struct kv_field field;
-    double by, number = 0;
-    if (!kv_call_double(call, kv_call_next(call), &by) ||
-        kv_call_failed(call, __builtin_isfinite(by) ? NULL : "ERR value is NaN or Infinity") ||
+    struct kv *kv = call->kv;
+    union kv_float by, number = {0};
+    if (kv_call_failed(call, kv_float_parse(kv, kv_call_next(call), &by) ? NULL : KV_ERROR_FLOAT) ||
+        kv_call_failed(call, kv_float_is_finite(kv, by) ? NULL : "ERR value is NaN or Infinity") ||
         !kv_value_find(call, key, TYPE_HASH, &hash))
         return;
-    if (kv_hash_get(&hash, name, &field) && !number_parse_double(field.value, &number)) {
+    if (kv_hash_get(&hash, name, &field) && !kv_float_parse(kv, field.value, &number)) {
         kv_call_error(call, "ERR hash value is not a float");
-    } else if (!__builtin_isfinite(number + by)) {
+        return;
+    }
+    number = kv_float_add(kv, number, by);
+    if (!kv_float_is_finite(kv, number)) {
         kv_call_error(call, "ERR increment would produce NaN or Infinity");
     } else {
-        char text[NUMBER_DOUBLE_SIZE_MAX];
-        struct span sum = span_of(text, number_print_double(text, number + by));
+        char text[KV_FLOAT_SIZE_MAX];
+        struct span sum = span_of(text, kv_float_print(kv, text, number));
         (void)kv_hash_put(&hash, name, sum, field.deadline_ms);
         kv_value_done(&hash, "hincrbyfloat");
         kv_call_bulk(call, sum);
