@@ -63,13 +63,20 @@ int64_t member_time_ns(struct member *member)
     return agreed->time_ns;
 }
 
+/* A long way forward shows that a clock is behind, or that the clocks were ahead. */
+static void catch_up(struct member *member, int64_t time_ns)
+{
+    member->node->clocks_changed += time_ns - member->agreed.time_ns > NS_PER_S / 2 && !believes_own_clock(member);
+    member->agreed.time_ns = time_ns;
+}
+
 void member_time_heard(struct member *member, int64_t time_ns)
 {
     /* What a liar adds, within what the members let pass, must not be the base of what he adds next. What they did not
      * let pass here, others did. */
     int64_t tolerated_ns = group_can(member->spec)->trust_one_node ? 0 : TIME_AHEAD_S_MAX * NS_PER_S;
     if (member_time_ns(member) < time_ns - tolerated_ns)
-        member->agreed.time_ns = time_ns;
+        catch_up(member, time_ns);
 }
 
 void member_time_restored(struct member *member)
@@ -77,5 +84,5 @@ void member_time_restored(struct member *member)
     struct member_status status;
     member_status(member, &status);
     if (member_time_ns(member) < status.time_ns)
-        member->agreed.time_ns = status.time_ns;
+        catch_up(member, status.time_ns);
 }

@@ -124,8 +124,10 @@ static void node_clock_told(struct node *node, struct peer *from, const struct n
     node_late(node, false, late_ns);
     if (late_ns > ROUND_TRIP_MS_MAX * NS_PER_MS)
         return;
-    peer_clock_of(node, from)->clock_ahead_ns = bounded(answer->wall_ns) + took_ns / 2 - node->now_ns;
+    int64_t *ahead_ns = &peer_clock_of(node, from)->clock_ahead_ns, before_ns = *ahead_ns;
+    *ahead_ns = bounded(answer->wall_ns) + took_ns / 2 - node->now_ns;
     node->clocks_changed++;
+    time_lead_clock_read(node, *ahead_ns - before_ns);
 }
 
 /* ---- the time of a group ---- */
@@ -141,9 +143,8 @@ static bool clock_of(const struct member *member, uint32_t place, int64_t *ahead
     return id == node->options->id || (peer != NULL && node_clock_is_told(node, peer));
 }
 
-static void look_at_clocks(struct member *member)
+void node_clock_bounds(const struct member *member, struct agreed *agreed)
 {
-    struct agreed *agreed = &member->agreed;
     uint32_t quorum = member_clocks_needed(member);
     agreed->reached_ns = INT64_MIN;
     agreed->behind_ns = INT64_MAX;
@@ -167,6 +168,11 @@ static void look_at_clocks(struct member *member)
     }
 }
 
+static void look_at_clocks(struct member *member)
+{
+    node_clock_bounds(member, &member->agreed);
+}
+
 int64_t node_clock_error_ns(const struct node *node, uint32_t id)
 {
     const struct agreed *agreed = &node->members[0]->agreed;
@@ -188,11 +194,13 @@ static void made(struct node *node)
 {
     clocks_of(node)->clock_ahead_ns = node->wall_ns - node->now_ns;
     clocks_of(node)->started_ns = node->now_ns;
+    clocks_of(node)->lead_again_ns = INT64_MAX;
 }
 
 static int64_t next_ns(const struct node *node)
 {
-    return clocks_of(node)->clock_ask_ns;
+    const struct clocks *clocks = clocks_of(node);
+    return clocks->clock_ask_ns < clocks->lead_again_ns ? clocks->clock_ask_ns : clocks->lead_again_ns;
 }
 
 static void receive(struct node *node, struct peer *from, const struct header *header, struct span body)
@@ -215,7 +223,7 @@ static const char *check(struct node *node)
 
 static const char *member_check(struct member *member)
 {
-    int64_t *seen_ns = member->parts[PART_time];
+    int64_t *seen_ns = &member_clock_of(member)->seen_ns;
     if (member_clocks_needed(member) > 0 && member->agreed.time_ns < *seen_ns)
         return "TIME-2 the time of a group went back";
     *seen_ns = member->agreed.time_ns;
@@ -225,12 +233,12 @@ static const char *member_check(struct member *member)
 const struct node_part time_part = {
     .name = "time",
     .rules = RULE_LIST(TIME_RULES),
-    .member_state_size = sizeof(int64_t),
+    .member_state_size = sizeof(struct member_clock),
     .check = check,
     .member_check = member_check,
     .node_state_size = sizeof(struct clocks),
     .peer_state_size = sizeof(struct peer_clock),
-    .on_node = {[NODE_MADE] = made, [TURN_BEGINS] = node_clock_turn},
+    .on_node = {[NODE_MADE] = made, [TURN_BEGINS] = node_clock_turn, [TURN_DELIVERED] = time_lead_turn},
     .on_peer = {[PEER_ON_GREETING] = node_clock_greeted},
     .next_ns = next_ns,
     .messages = MESSAGE_BIT(NODE_CLOCK_ASK) | MESSAGE_BIT(NODE_CLOCK),

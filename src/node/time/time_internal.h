@@ -27,7 +27,20 @@ struct clocks {
     int64_t clock_ahead_ns; /* wall time less monotone time */
     int64_t clock_ask_ns;   /* when another's clock is to be asked for */
     int64_t started_ns;     /* no question of this start of the node is older */
+    /* Of time_lead.c: */
+    uint64_t changes_seen; /* node.clocks_changed, as far as it needs no look at the groups */
+    int64_t lead_looked_ns, lead_again_ns;
 };
+
+struct member_clock {
+    int64_t seen_ns;           /* the agreed time at the last check */
+    uint64_t lead_next_number; /* behind the request that has stated a lead */
+};
+
+static inline struct member_clock *member_clock_of(const struct member *member)
+{
+    return member->parts[PART_time];
+}
 
 static inline struct clocks *clocks_of(const struct node *node)
 {
@@ -43,6 +56,15 @@ static inline bool node_clock_is_told(const struct node *node, const struct peer
 {
     return peer->id != 0 && peer_is_node(peer) && peer->connected && node_can(node)->join_cluster;
 }
+
+/* node_clock.c */
+/* Sets reached_ns and behind_ns from the clocks of that member's group. */
+void node_clock_bounds(const struct member *member, struct agreed *agreed);
+
+/* time_lead.c */
+void time_lead_turn(struct node *node);
+/* node.clocks_changed has risen for a reading of another clock, which differs so much from the last one. */
+void time_lead_clock_read(struct node *node, int64_t moved_ns);
 
 /* clock_report.c */
 /* The peer has answered the request of that time, with that reading of its wall clock. */

@@ -212,6 +212,7 @@ static void advance(struct kv *kv, const struct delivery *delivery)
     transfer_advance(kv);
     if (kv->lease_due_ns <= kv->now_ns)
         kv_leases_expire(kv);
+    kv->gone.listens = true;
 }
 
 /* The time of the tick that is wanted: when the first key expires, or the time of a waiter or lease is over. */
@@ -239,6 +240,7 @@ static void finish_update(struct kv *kv, uint64_t command_size)
         tx_after_update(kv);
     if (kv->garbage != NULL || kv->pool.garbage != NULL)
         kv_collect(kv, COLLECT_BYTES + 2 * command_size);
+    kv->gone.listens = false;
 }
 
 static void prepare_answers(struct kv *kv, uint32_t level, const struct service_out *out)
@@ -370,7 +372,7 @@ static uint64_t digest_entry(struct kv *kv, uint64_t digest, const struct entry 
 static uint64_t kv_state_digest(void *self)
 {
     struct kv *kv = self;
-    uint64_t digest = (uint64_t)kv->now_ns + 3 * (uint64_t)kv->meter.busy_until_ns;
+    uint64_t digest = (uint64_t)kv->now_ns + 3 * (uint64_t)kv->meter.busy_until_ns + kv_gone_digest(kv);
     for (uint32_t db = 0; db < (kv->typed ? KV_ALL_DATABASES : 1); db++) {
         const struct table *table = kv->databases[db]->table;
         digest = hash_mix(digest + kv->swapped[db], table->count);

@@ -30,6 +30,8 @@ enum { WALK_ENTRIES_MAX = 1024, WALK_RANGES_MAX = 256, WALK_BLOCKS_MAX = 1024 };
 enum { STRING_PIECE_BYTES = 64 << 10 };
 enum { EARLY_ENTRY_BYTES_MAX = 8 << 10, EARLY_BYTES_MAX = 512 << 10 }; /* of one, and of all between two pieces */
 
+static void give_up(struct kv *kv);
+
 void kv_checkpoint_begin(void *self)
 {
     struct kv *kv = self;
@@ -39,6 +41,7 @@ void kv_checkpoint_begin(void *self)
         .typed = kv->typed,
         .leaves_runs = kv->leaves_runs,
         .early.heap = kv->heap,
+        .gone.heap = kv->heap,
         .index = kv->index,
         .now_ns = kv->now_ns,
         .busy_until_ns = kv->meter.busy_until_ns,
@@ -53,6 +56,8 @@ void kv_checkpoint_begin(void *self)
         database->wanted = true;
         database->position = 0;
     }
+    if (kv->gone.is_used && !kv_gone_save(kv, &kv->checkpoint.gone))
+        give_up(kv);
 }
 
 bool kv_checkpoint_begin_base(void *self)
@@ -140,15 +145,17 @@ static uint32_t use_at_beginning(const struct database *database, const struct e
 
 /* These return false when `out` is full, and are called again. */
 
-static bool write_header(const struct kv_checkpoint *checkpoint, struct buffer *out)
+static bool write_header(struct kv_checkpoint *checkpoint, struct buffer *out)
 {
     uint8_t *at = buffer_grow(out, CHECKPOINT_HEADER_SIZE);
     if (at == NULL)
         return false;
     store_u32(at, CHECKPOINT_MAGIC);
-    store_u32(at + 4, checkpoint->is_increment ? CHECKPOINT_FORMAT_INCREMENT
+    uint32_t format = checkpoint->is_increment ? CHECKPOINT_FORMAT_INCREMENT
                       : checkpoint->typed      ? CHECKPOINT_FORMAT_TYPES
-                                               : CHECKPOINT_FORMAT_STRINGS);
+                                               : CHECKPOINT_FORMAT_STRINGS;
+    store_u32(at + 4, format | (checkpoint->gone.size > 0 ? CHECKPOINT_HAS_GONE : 0));
+    checkpoint->string = buffer_span(&checkpoint->gone);
     store_u64(at + 8, checkpoint->index);
     store_u64(at + 16, (uint64_t)checkpoint->now_ns);
     store_u64(at + 24, checkpoint->typed ? checkpoint->part_count : checkpoint->parts[0].count);
@@ -456,6 +463,11 @@ bool kv_checkpoint_next(void *self, struct buffer *out, size_t bytes)
     checkpoint->begun = checkpoint->begun || write_header(checkpoint, out);
     checkpoint->blocks_left = WALK_BLOCKS_MAX;
     size_t size_max = out->size + bytes;
+    if (checkpoint->begun && checkpoint->gone.size > 0) {
+        if (!write_string(&checkpoint->string, out, size_max))
+            return true;
+        buffer_free(&checkpoint->gone);
+    }
     while (checkpoint->begun && checkpoint->part < checkpoint->part_count) {
         checkpoint->database_begun = checkpoint->database_begun || write_database(checkpoint, out);
         if (!checkpoint->database_begun || !write_row(kv, out, size_max) || !write_early_entries(checkpoint, out) ||
@@ -471,6 +483,14 @@ static void release_parts(struct kv *kv)
     while (kv->checkpoint.part < kv->checkpoint.part_count)
         part_end(kv);
     items_clear(&kv->checkpoint.row);
+    if (kv->checkpoint.running)
+        buffer_free(&kv->checkpoint.gone);
+}
+
+static void give_up(struct kv *kv)
+{
+    release_parts(kv);
+    kv->memory.checkpoint_given_up = true;
 }
 
 void kv_checkpoint_end(void *self)
@@ -497,10 +517,8 @@ void kv_make_room(struct kv *kv, uint64_t bytes)
 {
     if (kv->memory.heap_max == 0 || collect_until_room(kv, bytes))
         return;
-    if (kv->checkpoint.part != kv->checkpoint.part_count) {
-        release_parts(kv);
-        kv->memory.checkpoint_given_up = true;
-    }
+    if (kv->checkpoint.part != kv->checkpoint.part_count)
+        give_up(kv);
     if (!collect_until_room(kv, bytes))
         outflow_make_room(kv);
     (void)collect_until_room(kv, bytes);

@@ -34,6 +34,7 @@ void kv_database_replace(struct kv *kv, uint32_t db, struct database *database)
 {
     if (kv->undo.running)
         kv_undo_note_database(kv, db);
+    kv_gone_note_database(kv, db);
     kv->bytes += database->bytes - kv->databases[db]->bytes;
     kv_database_release(kv, kv->databases[db]);
     kv->databases[db] = database;

@@ -1,7 +1,8 @@
 /* Transactions: EXEC and WATCH as ops of the service.
  *
  * The front collects the commands after MULTI. WATCH asks the service, as a read, for the versions of its keys: the
- * index of each one's last modification, 0 when it is absent. EXEC then brings those back:
+ * index of each one's last modification. An absent key gets the present index and a mark, and counts as changed if it
+ * has existed since (kv_gone.h). Below LEVEL_WATCH_ABSENT it gets 0. EXEC then brings those back:
  *
  *   EXEC   first argument: watched keys, each u64 version, u32 size, key; then one argument a command, encoded whole
  *          answer: null when a watched key has another version now, else an array of the commands' answers
@@ -10,9 +11,7 @@
  * From LEVEL_BOUNDS on, a transaction that passes the bound of memory or its budget of work is undone whole
  * (kv_meter.h). So is one in which a command of queues fails.
  *
- * Deviation from Redis: a key that was absent at WATCH, and is created and deleted again before EXEC, has version 0
- * both times and goes unnoticed. A transaction that began with its absence sees its absence, so nothing is lost but the
- * notice. Transactions do not nest. */
+ * Transactions do not nest. */
 #include "service/kv/kv_exec.h"
 
 #include "service/kv/kv_answer.h"
@@ -20,22 +19,51 @@
 #include "service/kv/shard/kv_shard_rules.h"
 #include "service/kv/tx/tx_driven.h"
 
-enum { DATABASE_SHIFT = 59, EPOCH_SHIFT = 51, ABSENT_SHIFT = 50 };
+enum { DATABASE_SHIFT = 59, EPOCH_SHIFT = 51, ABSENT_SHIFT = KV_WATCHED_ABSENT_SHIFT };
+
+/* A key may come to another group, whose log must not be taken for the one that was watched. */
+static uint64_t mask_of_group(const struct kv *kv)
+{
+    return hash_mix(1, kv->shard.group) >> (64 - ABSENT_SHIFT);
+}
 
 /* Above the index it names the database, which may be another by the time of EXEC. It also has the low
  * bits of the shard's epoch, so that a WATCH from before a split fails its EXEC. */
-static uint64_t version_at(const struct kv *kv, uint32_t db, uint64_t index)
+static uint64_t version_head(const struct kv *kv, uint32_t db)
 {
     uint64_t epoch = rule_is_off(kv->spec, SHARD_WATCH_KEPT) ? 0 : kv->shard.epoch;
-    /* A transfer gives a key an index of another log, which must not be taken for the one that was watched. */
-    if (kv->shard.transfer.number != 0)
-        index ^= hash_mix(1, kv->shard.group) >> (64 - ABSENT_SHIFT);
-    return (uint64_t)db << DATABASE_SHIFT | (epoch & 0xff) << EPOCH_SHIFT | index;
+    return (uint64_t)db << DATABASE_SHIFT | (epoch & 0xff) << EPOCH_SHIFT;
+}
+
+static uint64_t version_at(const struct kv *kv, uint32_t db, uint64_t index)
+{
+    return version_head(kv, db) | (kv->shard.transfer.number != 0 ? index ^ mask_of_group(kv) : index);
+}
+
+static bool watches_absence(const struct kv *kv)
+{
+    return kv->level == 0 || kv->level >= LEVEL_WATCH_ABSENT;
+}
+
+/* The version of an absent key is this, exclusive-or the index. */
+static uint64_t absence_mask(const struct kv *kv, uint32_t db)
+{
+    return version_head(kv, db) | UINT64_C(1) << ABSENT_SHIFT | mask_of_group(kv);
 }
 
 static uint64_t watch_version(const struct kv *kv, uint32_t db, struct span key)
 {
-    return version_at(kv, db, kv_store_version(kv, db, key));
+    uint64_t index = kv_store_version(kv, db, key);
+    return index == 0 && watches_absence(kv) ? absence_mask(kv, db) ^ kv->index : version_at(kv, db, index);
+}
+
+static bool is_unchanged(const struct kv *kv, uint32_t db, struct span key, uint64_t version)
+{
+    if ((version >> ABSENT_SHIFT & 1) == 0 || !watches_absence(kv))
+        return version_at(kv, db, kv_store_version(kv, db, key)) == version;
+    struct spot spot = kv_store_find(kv, db, key);
+    uint64_t index = version ^ absence_mask(kv, db);
+    return spot.entry == NULL && index <= kv->index && !kv_gone_existed_after(kv, &spot, index);
 }
 
 uint32_t kv_watched_database(uint64_t version)
@@ -77,7 +105,7 @@ bool kv_watched_are_unchanged(const struct kv *kv, struct span watched)
     uint64_t version;
     struct span key;
     while (kv_watched_next(&watched, &version, &key))
-        if (watch_version(kv, kv->typed ? kv_watched_database(version) : 0, key) != version)
+        if (!is_unchanged(kv, kv->typed ? kv_watched_database(version) : 0, key, version))
             return false;
     return true;
 }

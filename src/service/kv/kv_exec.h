@@ -5,8 +5,9 @@
 #include "service/kv/kv_call.h"
 
 enum { KV_WATCHED_HEAD_SIZE = 12 };
-/* Of a WATCH that is a read: the version of an absent key changes too if the key has existed in between. It may also
- * change for no such reason. EXEC does not take these versions. */
+enum { KV_WATCHED_ABSENT_SHIFT = 50 }; /* this bit of a version marks an absent key */
+/* Of a WATCH that is a read, for a front that compares versions itself: that of an absent key changes if the key has
+ * existed in between, and sometimes for no such reason. EXEC does not take these versions. */
 enum { KV_FLAG_ABSENCE = KV_FLAG_BORDERS };
 
 /* Takes the next watched key off the list; false at its end or when it is malformed (`rest` is then not empty). */

@@ -56,8 +56,8 @@ static void test_exec(void **state)
     /* All of one transaction have one version. */
     expect_exec(t, &none, "*2\r\n+OK\r\n+OK\r\n", "SET x 1", "SET y 1");
     char answer[64];
-    snprintf(answer, sizeof answer, "*3|:%llu|:%llu|:0|", (unsigned long long)t->index, (unsigned long long)t->index);
-    expect(t, "WATCH x y none", answer);
+    snprintf(answer, sizeof answer, "*2|:%llu|:%llu|", (unsigned long long)t->index, (unsigned long long)t->index);
+    expect(t, "WATCH x y", answer);
     kv_test_free(t);
 }
 
@@ -67,6 +67,8 @@ static void test_watch(void **state)
     struct kv_test *t = kv_test_start();
     struct buffer blob;
     buffer_init(&blob, t->other);
+    t->level = LEVEL_WATCH_ABSENT - 1;
+    expect(t, "WATCH absent", "*1|:0|");
     expect(t, "SET a 1", "+OK|");
     uint64_t version = t->index;
     watch_add(&blob, version, "a");
@@ -86,6 +88,114 @@ static void test_watch(void **state)
     kv_test_pass(t, 1000);
     expect_exec(t, &blob, "_\r\n", "SET b 6");
     expect(t, "GET b", "$1|5|");
+    kv_test_free(t);
+}
+
+static struct buffer watch(struct kv_test *t, const char *key)
+{
+    struct buffer blob = {.heap = t->other};
+    char line[40];
+    snprintf(line, sizeof line, "WATCH %s", key);
+    watch_add(&blob, strtoull(strchr(kv_test_run(t, line), ':') + 1, NULL, 10), key);
+    return blob;
+}
+
+static bool passes(struct kv_test *t, const struct buffer *blob)
+{
+    exec(t, blob, NULL, 0);
+    return t->reply.data[0] == '*';
+}
+
+/* With each number below the count between the two texts. */
+static void run_for_each(struct kv_test *t, const char *command, const char *rest, int count)
+{
+    char line[80];
+    for (int i = 0; i < count; i++) {
+        snprintf(line, sizeof line, "%s%d%s", command, i, rest);
+        assert_int_not_equal(kv_test_run(t, line)[0], '-');
+    }
+}
+
+static void test_watch_notices_a_key_that_came_and_went(void **state)
+{
+    (void)state;
+    static const char *const ends[] = {"DEL k",   "GETDEL k", "RENAME k other", "MOVE k 5",
+                                       "FLUSHDB", "FLUSHALL", "SWAPDB 0 1",     "PEXPIRE k 5"};
+    for (size_t i = 0; i < 2 * sizeof ends / sizeof ends[0]; i++) {
+        struct kv_test *t = kv_test_start();
+        run_for_each(t, "SET old", " 1", i % 2 == 0 ? 3 : 300);
+        struct buffer blob = watch(t, "k"), untouched = watch(t, "untouched");
+        expect(t, "SET k 1", "+OK|");
+        (void)kv_test_run(t, ends[i / 2]);
+        kv_test_pass(t, 10);
+        assert_false(passes(t, &blob)); /* a key that has expired is reclaimed after this */
+        assert_false(passes(t, &blob));
+        assert_true(passes(t, &untouched) || i % 2 != 0);
+        blob = watch(t, "k");
+        assert_true(passes(t, &blob));
+        kv_test_free(t);
+    }
+}
+
+static void test_watch_notices_a_key_that_was_swapped_in_and_out(void **state)
+{
+    (void)state;
+    struct kv_test *t = kv_test_start();
+    expect(t, "SET k 1", "+OK|");
+    expect(t, "SWAPDB 0 1", "+OK|");
+    struct buffer blob = watch(t, "k");
+    expect(t, "SWAPDB 0 1", "+OK|");
+    expect(t, "SWAPDB 0 1", "+OK|");
+    assert_false(passes(t, &blob));
+    kv_test_free(t);
+}
+
+static void test_other_keys_do_not_fail_a_watch_and_never_hide_a_change(void **state)
+{
+    (void)state;
+    enum { WATCHES = 200 };
+    struct kv_test *t = kv_test_start();
+    struct buffer blobs[WATCHES], touched = watch(t, "k");
+    expect(t, "SET k 1", "+OK|");
+    expect(t, "DEL k", ":1|");
+    run_for_each(t, "SET old", " 1", 40000);
+    for (int i = 0; i < WATCHES; i++) {
+        char key[16];
+        snprintf(key, sizeof key, "absent%d", i);
+        blobs[i] = watch(t, key);
+    }
+    run_for_each(t, "SET new", " 1", 5000);
+    run_for_each(t, "DEL new", "", 5000);
+    run_for_each(t, "DEL old", "", 40000);
+    for (int i = 0; i < WATCHES; i++)
+        assert_true(passes(t, &blobs[i]));
+    assert_false(passes(t, &touched));
+    kv_test_free(t);
+}
+
+static void test_checkpoints_remember_removed_keys(void **state)
+{
+    (void)state;
+    struct kv_test *t = kv_test_start(), *loaded = kv_test_start();
+    struct buffer base = {.heap = t->other}, bytes = base, touched = watch(t, "k"), untouched = watch(t, "untouched");
+    run_for_each(t, "SET old", " 1", 5000);
+    run_for_each(t, "DEL old", "", 4000);
+    kv_test_base(t, &base);
+    expect(t, "SET k 1", "+OK|");
+    expect(t, "DEL k", ":1|");
+    for (int whole = 0; whole < 2; whole++) {
+        buffer_clear(&bytes);
+        if (whole)
+            kv_test_checkpoint(t, &bytes, 4096);
+        else
+            (void)kv_test_increment(t, &bytes, buffer_span(&base));
+        assert_true(kv_test_restore(loaded, buffer_span(&bytes), 1000));
+        assert_true(kv_service.digest(loaded->kv) == kv_service.digest(t->kv));
+        loaded->index = t->index;
+        assert_false(passes(loaded, &touched));
+        assert_true(passes(loaded, &untouched));
+    }
+    kv_test_free(loaded);
     kv_test_free(t);
 }
 
@@ -178,6 +288,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_exec),
         cmocka_unit_test(test_watch),
+        cmocka_unit_test(test_watch_notices_a_key_that_came_and_went),
+        cmocka_unit_test(test_watch_notices_a_key_that_was_swapped_in_and_out),
+        cmocka_unit_test(test_other_keys_do_not_fail_a_watch_and_never_hide_a_change),
+        cmocka_unit_test(test_checkpoints_remember_removed_keys),
         cmocka_unit_test(test_a_read_may_ask_whether_an_absent_key_has_existed),
         cmocka_unit_test(test_malformed),
     };

@@ -76,7 +76,7 @@ static void expire(struct kv_call *call, bool relative, int64_t unit_ms)
         kv_call_error_named(call, "ERR invalid expire time in '", "' command");
         return;
     }
-    int64_t deadline_ms = value * unit_ms + base_ms;
+    int64_t deadline_ms = relative ? value * unit_ms + base_ms : kv_lead_to_agreed_ms(call->kv->lead, value * unit_ms);
     struct spot spot = kv_call_find(call, key);
     if (spot.entry == NULL || !kv_expire_conditions_hold(conditions, entry_deadline_ms(spot.entry), deadline_ms)) {
         kv_call_count(call, 0);
@@ -127,6 +127,8 @@ void kv_expire_answer(struct kv_call *call, int64_t at_ms, bool left, int64_t un
     }
     if (left)
         at_ms = at_ms > call->time_ms ? at_ms - call->time_ms : 0;
+    else
+        at_ms = kv_lead_to_clock_ms(call->kv->lead, at_ms);
     /* (at + unit / 2) / unit, without overflow. */
     kv_call_count(call, at_ms / unit_ms + (at_ms % unit_ms + unit_ms / 2) / unit_ms);
 }

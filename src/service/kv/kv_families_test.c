@@ -51,6 +51,7 @@ static size_t heap_when_flushed(struct kv_test *t)
         expect(t, "SET any 1", "+OK|");
     expect(t, "FLUSHALL", "+OK|");
     expect(t, "MEMORY PURGE", "+OK|");
+    kv_gone_clear(t->kv);
     return heap_used(t->heap);
 }
 

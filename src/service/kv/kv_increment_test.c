@@ -33,10 +33,12 @@ static void pair_free(struct pair *pair)
     kv_test_free(pair->loaded);
 }
 
-/* Returns the size of the increment. */
+/* Returns the size of the increment, without the bounded table of removed keys that every checkpoint has whole. */
 static size_t expect_same(struct pair *pair)
 {
     size_t size = kv_test_increment(pair->t, &pair->bytes, buffer_span(&pair->base));
+    if (pair->t->kv->gone.is_used)
+        size -= 4 + load_u32(pair->bytes.data + CHECKPOINT_HEADER_SIZE);
     assert_true(kv_test_restore(pair->loaded, buffer_span(&pair->bytes), 4099));
     assert_int_equal(kv_service.digest(pair->loaded->kv), kv_service.digest(pair->t->kv));
     assert_int_equal(pair->loaded->kv->bytes, pair->t->kv->bytes);
@@ -248,6 +250,7 @@ static void test_what_is_outdated_is_never_loaded(void **state)
     (void)state;
     struct pair pair = pair_start(KEYS);
     size_t empty = heap_used(pair.loaded->heap), full = heap_used(pair.t->heap), most = 0;
+    pair.t->level = LEVEL_WATCH_ABSENT - 1; /* so that only keys take memory */
     run_each(pair.t, "DEL key:%d", 0, KEYS / 10 * 9);
     kv_test_increment(pair.t, &pair.bytes, buffer_span(&pair.base));
     kv_service.restore_begin(pair.loaded->kv);

@@ -126,18 +126,40 @@ static bool is_told_by_default(const struct kv_call *call)
            (call->spec->key_flags & KEYS_OF_GROUPS_HERE) != 0;
 }
 
+void kv_notice_command(struct kv *kv, struct span command, unsigned flags)
+{
+    uint8_t origin[4];
+    store_u32(origin, kv->audit.origin);
+    kv_notice(kv, NOTICE_COMMAND, flags, command, span_of(origin, kv->tx.ticket != NULL ? sizeof origin : 0));
+}
+
 static void tell_command(const struct kv_call *call)
 {
     struct kv *kv = call->kv;
-    if ((kv->telling.wanted & WANTS_COMMANDS) != 0 && !is_told_by_default(call))
-        kv_notice(kv, NOTICE_COMMAND, kv->telling.scripted, call->command->whole, (struct span){0});
+    if (kv->tx.workspace != NULL)
+        tx_workspace_tell(kv, call->command->whole, kv->telling.scripted);
+    else if ((kv->telling.wanted & WANTS_COMMANDS) != 0 && !is_told_by_default(call))
+        kv_notice_command(kv, call->command->whole, kv->telling.scripted ? COMMAND_OF_SCRIPT : 0);
+}
+
+/* Another client's command, which has waited and was told of when it came. What it consists of was not. */
+static void execute_held(struct kv_call *call, void (*function)(struct kv_call *call))
+{
+    struct kv_telling *telling = &call->kv->telling, outer = *telling;
+    if (call->nested && !outer.wraps && call->kv->tx.ticket != NULL)
+        tell_command(call);
+    telling->wraps = command_wraps(call->spec->op);
+    telling->scripted |= call->spec->group == GROUP_SCRIPTING;
+    function(call);
+    telling->scripted = outer.scripted;
+    telling->wraps = outer.wraps;
 }
 
 void kv_notice_execute(struct kv_call *call, void (*function)(struct kv_call *call))
 {
     struct kv_telling *telling = &call->kv->telling, outer = *telling;
-    if (telling->phase == AFTER_COMMAND) { /* another's, which waited and was told of when it came */
-        function(call);
+    if (telling->phase == AFTER_COMMAND) {
+        execute_held(call, function);
         return;
     }
     if (!outer.wraps) /* else it was told of as a part of that one */

@@ -4,9 +4,15 @@
 #define LOCKSTEP_SERVICE_KV_NOTICE_H
 
 #include "service/kv/kv_state.h"
+#include "service/kv/notice_flags.h"
 
 /* Makes one, wanted or not. */
 void kv_notice(struct kv *kv, enum notice_kind kind, unsigned flags, struct span first, struct span second);
+
+/* The same for a whole command, with flags of notice_flags.h. */
+void kv_notice_command(struct kv *kv, struct span command, unsigned flags);
+/* In a transaction's step, in the place of that (tx/tx_workspace.c). */
+void tx_workspace_tell(struct kv *kv, struct span command, bool scripted);
 
 /* Runs the function of a command, and tells of it. For when anything is wanted. */
 void kv_notice_execute(struct kv_call *call, void (*function)(struct kv_call *call));

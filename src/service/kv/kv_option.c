@@ -111,6 +111,6 @@ bool kv_expiry_deadline(struct kv_call *call, const struct kv_expiry *expiry, in
         kv_call_error_named(call, "ERR invalid expire time in '", "' command");
         return false;
     }
-    *out_ms = value + base_ms;
+    *out_ms = expiry->relative ? value + base_ms : kv_lead_to_agreed_ms(call->kv->lead, value);
     return true;
 }

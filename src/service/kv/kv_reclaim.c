@@ -47,7 +47,10 @@ static void reclaim_hash(struct kv *kv, const struct spot *spot, int *budget)
 {
     struct kv_value hash = kv_value_at(kv, spot, TYPE_HASH);
     int64_t until_ms = is_kept(kv, kv->now_ms) ? driven_oldest_ms(kv) : kv->now_ms;
-    for (; *budget > 0 && kv_value_first_deadline_ms(&hash.items, hash.type, hash.encoding) <= until_ms; --*budget) {
+    for (int64_t due_ms;
+         *budget > 0 && (due_ms = kv_value_first_deadline_ms(&hash.items, hash.type, hash.encoding)) <= until_ms;
+         --*budget) {
+        kv_gone_note_fields(kv, spot, due_ms);
         struct items *row = kv_value_edit(&hash);
         struct item_key named = kv_named_key(kv, kv_key_name(items_at(row, 0).key, SORTED_HEAD_SIZE));
         uint64_t rank;

@@ -339,13 +339,51 @@ static bool await_base(struct kv *kv)
     return wait_for(kv, kv->restore.head, MAGIC_AND_WORD_SIZE, take_base_magic);
 }
 
+static bool await_databases(struct kv *kv)
+{
+    return kv->restore.stage == RESTORE_INCREMENT
+               ? wait_for(kv, kv->restore.head, CHECKPOINT_CHANGES_SIZE, take_changes)
+               : wait_for(kv, kv->restore.head, CHECKPOINT_DATABASE_SIZE, take_database);
+}
+
+static bool take_gone(struct kv *kv)
+{
+    bool is_loaded = kv_gone_load(kv, span_of(kv->restore.item.data, load_u32(kv->restore.head)));
+    buffer_free(&kv->restore.item);
+    return is_loaded && await_databases(kv);
+}
+
+/* That of a base is outdated. */
+static bool take_gone_size(struct kv *kv)
+{
+    struct kv_restore *restore = &kv->restore;
+    uint32_t size = load_u32(restore->head);
+    if (restore->stage == RESTORE_BASE)
+        return wait_for(kv, NULL, size, await_databases);
+    return size > 0 && size <= GONE_SIZE_MAX && buffer_reserve(&restore->item, size) &&
+           wait_for(kv, restore->item.data, size, take_gone);
+}
+
+static uint32_t format_of(const uint8_t *header)
+{
+    return load_u32(header + 4) & ~(uint32_t)CHECKPOINT_HAS_GONE;
+}
+
+/* After the header of format 2 or 3. */
+static bool await_contents(struct kv *kv)
+{
+    uint8_t *head = kv->restore.head;
+    if (load_u64(head + 24) != KV_ALL_DATABASES)
+        return false;
+    return (load_u32(head + 4) & CHECKPOINT_HAS_GONE) != 0 ? wait_for(kv, head, 4, take_gone_size)
+                                                           : await_databases(kv);
+}
+
 static bool take_base_header(struct kv *kv)
 {
-    const uint8_t *head = kv->restore.head;
     kv->restore.stage = RESTORE_BASE;
     kv->restore.part = 0;
-    return load_u32(head + 4) == CHECKPOINT_FORMAT_TYPES && load_u64(head + 24) == KV_ALL_DATABASES &&
-           wait_for(kv, kv->restore.head, CHECKPOINT_DATABASE_SIZE, take_database);
+    return format_of(kv->restore.head) == CHECKPOINT_FORMAT_TYPES && await_contents(kv);
 }
 
 static bool take_base_magic(struct kv *kv)
@@ -390,17 +428,15 @@ static bool take_header(struct kv *kv)
     if (load_u32(head) != CHECKPOINT_MAGIC || load_u64(head + 8) > ENTRY_VERSION_MAX ||
         load_u64(head + 16) > INT64_MAX || load_u64(head + 32) > INT64_MAX)
         return false;
-    bool is_increment = load_u32(head + 4) == CHECKPOINT_FORMAT_INCREMENT;
+    bool is_increment = format_of(head) == CHECKPOINT_FORMAT_INCREMENT;
     kv->restore.stage = is_increment ? RESTORE_INCREMENT : RESTORE_WHOLE;
-    kv->typed = is_increment || load_u32(head + 4) == CHECKPOINT_FORMAT_TYPES;
+    kv->typed = is_increment || format_of(head) == CHECKPOINT_FORMAT_TYPES;
     kv->index = load_u64(head + 8);
     kv->now_ns = (int64_t)load_u64(head + 16);
     kv->now_ms = kv->now_ns / NS_PER_MS;
     kv->meter.busy_until_ns = (int64_t)load_u64(head + 32);
-    if (is_increment)
-        return load_u64(head + 24) == KV_ALL_DATABASES && wait_for(kv, head, CHECKPOINT_CHANGES_SIZE, take_changes);
     if (kv->typed)
-        return load_u64(head + 24) == KV_ALL_DATABASES && wait_for(kv, head, CHECKPOINT_DATABASE_SIZE, take_database);
+        return await_contents(kv);
     return load_u32(head + 4) == CHECKPOINT_FORMAT_STRINGS && open_database(kv, load_u64(head + 24));
 }
 
@@ -429,6 +465,7 @@ void kv_restore_begin(void *self)
     kv->restore = (struct kv_restore){.running = true, .item.heap = kv->heap, .runs.heap = kv->heap};
     kv->restore.row = kv->restore.unfinished = (struct items){.pool = &kv->pool};
     kv->leaves_runs = false;
+    kv_gone_clear(kv);
     for (uint32_t db = 0; db < KV_ALL_DATABASES; db++) {
         kv->restore.failed |= !kv_database_flush(kv, db);
         kv->swapped[db] = 0;
@@ -470,6 +507,7 @@ bool kv_restore_end(void *self)
     kv->removals = (struct kv_removals){.any = kv->index};
     kv_shard_load(kv);
     kv_settings_load(kv);
+    kv_lead_load(kv);
     kv_bound_load(kv);
     script_audit_load(kv);
     kv_wait_load(kv);

@@ -93,6 +93,8 @@ struct service_slice kv_slice(void *self, struct service_place from, uint64_t by
 {
     struct kv *kv = self;
     struct service_slice slice = {.digest = (uint64_t)kv->now_ns, .next = from};
+    if (from.table == 0 && from.position == 0 && from.offset == 0)
+        slice.digest += kv_gone_digest(kv);
     while (slice.next.table < KV_ALL_DATABASES && slice.bytes < bytes && take_database(kv, bytes, &slice))
         slice.next = (struct service_place){.table = slice.next.table + 1};
     slice.is_last = slice.next.table >= KV_ALL_DATABASES;

@@ -14,6 +14,8 @@
 #include "service/kv/kv_changes.h"
 #include "service/kv/kv_deadline.h"
 #include "service/kv/kv_entry.h"
+#include "service/kv/kv_gone.h"
+#include "service/kv/kv_lead.h"
 #include "service/kv/kv_setting.h"
 #include "service/kv/kv_table.h"
 #include "service/kv/script/script_audit.h"
@@ -71,6 +73,7 @@ struct kv_checkpoint {
     uint32_t blocks_left;    /* that this call may still pass over */
     struct buffer early;     /* entries of this database that are written out of their turn */
     struct span string;      /* what is left to write of the last entry's value; its block stays until then */
+    struct buffer gone;      /* kv_gone.h, as it was at the beginning; written like a string */
 };
 
 /* A state that is being read (kv_restore.c). */
@@ -230,6 +233,8 @@ struct kv {
     struct kv_waiting waiting;
     struct kv_tx tx;
     struct kv_shard shard;
+    struct kv_gone gone;
+    struct kv_lead lead;
     struct outflow *outflow; /* NULL, except at the leader of a giver (transfer/transfer_outflow.h) */
     int64_t lease_due_ns;    /* when the first lease is due (lock/kv_lease.h), or SERVICE_NO_TICK */
 
@@ -462,13 +467,17 @@ void kv_restore_close(struct kv *kv);
  * From LEVEL_RUNS on, a run may stand among an entry's items. It stands for so many items of the same key's value in
  * the base. An entry's runs ascend, and do not overlap.
  *
- * The gap and the base follow (contract/service.h). A service that wraps this one may have put u32 magic, u32 size and
- * so many bytes in front of the base's header. */
+ * From LEVEL_WATCH_ABSENT on, the number of format 2 or 3 may have the bit CHECKPOINT_HAS_GONE. Then what is remembered
+ * of removed keys (kv_gone.h) follows the header.
+ *
+ * The gap and the base follow an increment (contract/service.h). A service that wraps this one may have put u32 magic,
+ * u32 size and so many bytes in front of the base's header. */
 enum {
     CHECKPOINT_MAGIC = 0x31564b4c, /* "LKV1" */
     CHECKPOINT_FORMAT_STRINGS = 1,
     CHECKPOINT_FORMAT_TYPES = 2,
     CHECKPOINT_FORMAT_INCREMENT = 3,
+    CHECKPOINT_HAS_GONE = 1 << 8,
     CHECKPOINT_HEADER_SIZE = 40,
     CHECKPOINT_DATABASE_SIZE = 16,
     CHECKPOINT_STRING_SIZE = 24,

@@ -561,6 +561,7 @@ const char *kv_store_drop(struct kv *kv, struct spot *spot)
     if (spot->entry == NULL)
         note_expired(kv, spot);
     note_changed(kv, spot);
+    kv_gone_note(kv, spot);
     charge(kv, spot, block_charge(spot->block), 0);
     unindex(kv, spot);
     kv_table_remove(kv->databases[spot->db]->table, spot->hash, spot->block);

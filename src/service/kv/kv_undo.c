@@ -163,13 +163,15 @@ void kv_undo_end(struct kv *kv, bool keep)
     const struct undo_mark *mark = &undo->marks[--undo->depth];
     if (keep && undo->depth > 0)
         return; /* its steps now belong to the outer one */
-    undo->running = false;
+    bool listens = kv->gone.listens;
+    undo->running = kv->gone.listens = false;
     for (struct undo_step *step; (step = undo->last) != mark->last;) {
         undo->last = step->before;
         if (!keep)
             take_back(kv, step);
         step_free(kv, step, !keep);
     }
+    kv->gone.listens = listens;
     undo->running = undo->depth > 0;
     if (!undo->running)
         undo->bytes = undo->row_bytes = 0;

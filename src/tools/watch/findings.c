@@ -105,11 +105,11 @@ static void look_at_agreed_time(const struct exam *exam)
         return;
     (void)finding_add(
         exam, FINDING_WRONG_CLOCK, figure_id(witness, "node"),
-        "the agreed time of group %s is %s ahead of node %u's clock, so deadlines that clients give as a "
-        "time of day (EXPIREAT) pass that much too early\n"
+        "the agreed time of group %s is %s ahead of node %u's clock, so it runs slower, and times to "
+        "live (EXPIRE) last a ninth too long\n"
         "If the clocks are behind, set them. Otherwise they were ahead earlier. The agreed time never "
-        "goes back, and needs ten times that long to lose its lead. Until then use relative times "
-        "(EXPIRE), or make a new cluster with `lockstep restore --at` a time before the clocks went wrong.",
+        "goes back, and needs ten times that long to lose its lead. Deadlines that are given as a time of "
+        "day (EXPIREAT) follow the clocks, once the cluster has level 12.",
         figure_text(furthest, "name"), amount_of_us(ahead_ms * 1000).text, figure_id(witness, "node"));
 }
 

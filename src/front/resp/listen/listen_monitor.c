@@ -8,6 +8,7 @@
 #include "front/resp/groups/front_group.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/core/front_wrapper.h"
+#include "service/kv/notice_flags.h"
 #include "service/kv/script/library_trial.h"
 
 enum front_outcome front_monitor(struct front_call *call)
@@ -137,25 +138,50 @@ static bool is_auxiliary(const struct command *command, const struct connection 
     return false;
 }
 
+enum { NODE_NAME_SIZE = 32 };
+
+/* Programs expect a host and a port. */
+static const char *name_of_node(char out[NODE_NAME_SIZE], uint32_t node)
+{
+    snprintf(out, NODE_NAME_SIZE, "node-%u:0", node);
+    return out;
+}
+
+/* A command that was held has nothing to do with the client whose delivery executes it. */
+static void show_held(struct front *front, const struct command *notice, struct command command)
+{
+    char name[NODE_NAME_SIZE];
+    uint32_t origin = load_u32(notice_argument(notice, 1).data);
+    if (is_shown(&command) && ((notice->flags & COMMAND_IS_PIECE) == 0 || origin != node_id(front->node)))
+        show_command(front, (notice->flags & COMMAND_OF_SCRIPT) != 0 ? "lua" : name_of_node(name, origin), command,
+                     false);
+}
+
 void listen_show_delivered(struct front *front, struct span notices, const struct connection *asker, uint32_t origin)
 {
-    char node[32]; /* programs expect a host and a port */
-    snprintf(node, sizeof node, "node-%u:0", origin);
-    const char *who = asker != NULL ? asker->peer : node;
+    char name[NODE_NAME_SIZE];
+    const char *who = asker != NULL ? asker->peer : name_of_node(name, origin);
+    bool from_here = origin == node_id(front->node);
     bool upper = shows_capitals(asker);
     unsigned db = 0;
     bool transaction = false, opened = asker != NULL; /* its MULTI has been shown */
     for (struct command notice, command; command_next(&notices, &notice);) {
         if (notice.op != NOTICE_COMMAND || !command_open(notice_argument(&notice, 0), &command))
             continue;
+        if (notice_argument(&notice, 1).size == sizeof(uint32_t)) {
+            show_held(front, &notice, command);
+            continue;
+        }
+        if ((notice.flags & COMMAND_IS_PIECE) != 0 && from_here)
+            continue;
         db = command.flags & KV_FLAG_DATABASE;
         transaction |= command.op == OP_EXEC;
-        if (!is_shown(&command) || is_auxiliary(&command, asker, origin == node_id(front->node)))
+        if (!is_shown(&command) || is_auxiliary(&command, asker, from_here))
             continue;
         if (transaction && !opened)
             show(front, db, who, OP_MULTI, (struct span){0}, upper);
         opened = true;
-        show_command(front, notice.flags != 0 ? "lua" : who, command, upper && notice.flags == 0);
+        show_command(front, (notice.flags & COMMAND_OF_SCRIPT) != 0 ? "lua" : who, command, upper && notice.flags == 0);
     }
     if (transaction && opened)
         show(front, db, who, OP_EXEC, (struct span){0}, upper);

@@ -240,7 +240,7 @@ void listen_keys_trim(struct front *front);
 void listen_show_own(const struct front_call *call);
 void listen_show_delivered(struct front *front, struct span notices, const struct connection *asker, uint32_t origin);
 /* A command or an EXEC has ended that ran as a transaction over several shards. They see only its pieces and attempts,
- * so they make no notices of it. */
+ * whose notices this node leaves out. A script that the front drives is shown when it begins, before its calls. */
 void listen_show_spanning(const struct connection *asker, struct span encoded, bool executed);
 
 #endif

@@ -18,9 +18,9 @@ static void monitor_two_shards(void)
 }
 
 /* The lines since the last call, without their times, addresses and quotes. Each ends with a semicolon. */
-static void shows(const char *expected)
+static const char *shown(void)
 {
-    char text[1024];
+    static char text[1024];
     size_t size = 0;
     bool in_words = false;
     pass(100);
@@ -32,8 +32,13 @@ static void shows(const char *expected)
             text[size++] = letter == '\r' ? ';' : letter;
     }
     text[size] = '\0';
-    assert_string_equal(text, expected);
     hears(monitor, "*");
+    return text;
+}
+
+static void shows(const char *expected)
+{
+    assert_string_equal(shown(), expected);
 }
 
 static void a_command_for_all_shards_is_shown_once(void **state)
@@ -66,7 +71,7 @@ static void the_search_for_a_script_is_not_shown(void **state)
     shows("eval return 1 1 a;evalsha " SHA " 1 a;evalsha " SHA " 1 b;");
 }
 
-static void the_trial_of_a_library_is_not_shown(void **state)
+static void a_library_is_shown_once_and_its_trial_is_not(void **state)
 {
     (void)state;
     monitor_two_shards();
@@ -74,7 +79,7 @@ static void the_trial_of_a_library_is_not_shown(void **state)
     send_to(other, "FUNCTION LOAD x");
     pass(1000);
     hears(other, "-ERR*");
-    shows("");
+    shows("function LOAD x;");
 }
 
 static void a_blocking_command_over_shards_is_shown_as_it_was_sent(void **state)
@@ -87,6 +92,63 @@ static void a_blocking_command_over_shards_is_shown_as_it_was_sent(void **state)
     ask(writer, "RPUSH b x", ":1");
     shows("rpush b x;");
     hears(waiter, "?2 $1 b $1 x");
+}
+
+/* Sends the commands at the monitor's node, and then at another. The lines of that may come in any order, since they
+ * are of different shards. */
+static void shows_here_and_there(const char *commands, const char *here, const char *there)
+{
+    send_to(connect_to(1), commands);
+    pass(500);
+    shows(here);
+    send_to(connect_to(2), commands);
+    pass(500);
+    const char *text = shown();
+    char line[200];
+    assert_int_equal(strlen(text), strlen(there));
+    for (; *there != '\0'; there += strlen(line)) {
+        snprintf(line, sizeof line, "%.*s", (int)strcspn(there, ";") + 1, there);
+        assert_non_null(strstr(text, line));
+    }
+}
+
+static void every_write_over_shards_is_shown(void **state)
+{
+    (void)state;
+    monitor_two_shards();
+    shows_here_and_there("MSET a 1 b 2", "mset a 1 b 2;", "mset b 2;mset a 1;");
+    shows_here_and_there("COPY a b REPLACE", "copy a b REPLACE;", "copy a b REPLACE;");
+    shows_here_and_there("MULTI;INCR a;INCR b;EXEC", "MULTI;incr a;incr b;exec;", "incr b;incr a;");
+    shows_here_and_there("MULTI;FLUSHALL;EXEC", "MULTI;flushall;exec;", "flushall;");
+    shows_here_and_there("TX.BEGIN;INCR a;SET a 1;TX.COMMIT", "TX.BEGIN;incr a;set a 1;TX.COMMIT;", "incr a;set a 1;");
+#define BOTH "redis.call('incr', 'a') redis.call('incr', 'b')"
+    shows_here_and_there("EVAL \"" BOTH "\" 2 a b", "eval " BOTH " 2 a b;incr a;incr b;", "incr a;incr b;");
+}
+
+#define INCR_A "redis.call('incr', 'a')"
+
+static void the_calls_of_a_script_in_an_open_transaction_are_shown(void **state)
+{
+    (void)state;
+    monitor = connect_to(1);
+    ask(monitor, "MONITOR", "+OK");
+    shows_here_and_there("TX.BEGIN;EVAL \"" INCR_A "\" 1 a;TX.COMMIT", "TX.BEGIN;eval " INCR_A " 1 a;incr a;TX.COMMIT;",
+                         "eval " INCR_A " 1 a;incr a;");
+}
+
+static void the_writes_of_commands_that_have_waited_for_a_lock_are_shown(void **state)
+{
+    (void)state;
+    struct connection *holder = connect_to(2), *script = connect_to(3), *multi = connect_to(3);
+    ask(holder, "TX.BEGIN;SET a 1", "+OK +OK");
+    monitor = connect_to(1);
+    ask(monitor, "MONITOR", "+OK");
+    send_to(script, "EVAL \"" INCR_A "\" 1 a");
+    shows("eval " INCR_A " 1 a;");
+    send_to(multi, "MULTI;DECR a;EXEC");
+    shows("");
+    send_to(holder, "TX.COMMIT");
+    shows("incr a;decr a;");
 }
 
 static void a_forwarded_read_is_shown_only_at_the_node_of_its_client(void **state)
@@ -221,10 +283,13 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_command_for_all_shards_is_shown_once),
+        TEST(every_write_over_shards_is_shown),
+        TEST(the_calls_of_a_script_in_an_open_transaction_are_shown),
+        TEST(the_writes_of_commands_that_have_waited_for_a_lock_are_shown),
         TEST(a_forwarded_read_is_shown_only_at_the_node_of_its_client),
         TEST(a_change_of_scripts_at_another_node_is_shown_once),
         TEST(the_search_for_a_script_is_not_shown),
-        TEST(the_trial_of_a_library_is_not_shown),
+        TEST(a_library_is_shown_once_and_its_trial_is_not),
         TEST(a_blocking_command_over_shards_is_shown_as_it_was_sent),
         TEST(a_monitor_misses_nothing_after_its_confirmation),
         TEST(a_monitor_does_not_wait_for_ever),

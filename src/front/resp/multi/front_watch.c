@@ -10,6 +10,8 @@
 #include "service/kv/kv_value.h"
 
 enum { OWNER_SIZE = 12 };
+/* In the place of an owner: the key was absent, and the other bits are the number that the next new group would get. */
+static const uint32_t BEFORE_GROUP = UINT32_C(1) << 31;
 
 static const char no_memory[] = "OOM no memory left to hold the request";
 
@@ -25,12 +27,17 @@ static bool integer_take(struct span *values, int64_t *out)
 }
 
 /* A version is an index in the log of one group, and the key's next owner may write it at the same index. `default` and
- * the shards need no note: they give up a prefix only if it has no keys, and a split changes their versions. */
-static bool note_owner(struct connection *connection, uint32_t group)
+ * the shards give up a prefix only if it has no keys, and a split changes their versions. So there only an absent key
+ * needs a note: it may come and go with a new group. */
+static bool note_owner(struct connection *connection, uint32_t group, uint64_t version)
 {
-    const struct directory_group *listed = directory_find_number(node_directory(connection->front->node), group);
-    if (group == 0 || (listed != NULL && directory_is_shard(listed)))
-        return true;
+    const struct directory *directory = node_directory(connection->front->node);
+    const struct directory_group *listed = directory_find_number(directory, group);
+    if (group == 0 || (listed != NULL && directory_is_shard(listed))) {
+        if ((version >> KV_WATCHED_ABSENT_SHIFT & 1) == 0)
+            return true;
+        group = BEFORE_GROUP | directory->next_number;
+    }
     uint8_t note[OWNER_SIZE];
     store_u64(note, connection->transaction->watched.size);
     store_u32(note + 8, group);
@@ -44,6 +51,16 @@ static void invalidate(uint8_t *entry)
     store_u64(entry, load_u64(entry) | unreached_index);
 }
 
+/* Transfers take numbers too, and are not listed afterwards. */
+static bool has_dropped_group_from(const struct directory *directory, uint32_t first)
+{
+    for (uint32_t number = first > directory->latest_transfer ? first : directory->latest_transfer + 1;
+         number < directory->next_number; number++)
+        if (directory_find_number(directory, number) == NULL)
+            return true;
+    return false;
+}
+
 void front_watch_check_owners(struct connection *connection)
 {
     struct transaction *transaction = connection->transaction;
@@ -54,7 +71,10 @@ void front_watch_check_owners(struct connection *connection)
         const uint8_t *note = transaction->owners.data + at;
         uint8_t *entry = transaction->watched.data + load_u64(note);
         struct span key = span_of(entry + KV_WATCHED_HEAD_SIZE, load_u32(entry + 8));
-        if (front_group_of_key(connection->front, key) != load_u32(note + 8))
+        uint32_t owner = load_u32(note + 8);
+        if ((owner & BEFORE_GROUP) != 0
+                ? has_dropped_group_from(node_directory(connection->front->node), owner & ~BEFORE_GROUP)
+                : front_group_of_key(connection->front, key) != owner)
             invalidate(entry);
     }
 }
@@ -79,7 +99,7 @@ static bool versions_take(struct connection *connection, uint32_t group, struct 
     struct span key;
     while (argument_next(&keys, &key)) {
         int64_t version;
-        uint8_t *entry = integer_take(&versions, &version) && note_owner(connection, group)
+        uint8_t *entry = integer_take(&versions, &version) && note_owner(connection, group, (uint64_t)version)
                              ? buffer_grow(&transaction->watched, KV_WATCHED_HEAD_SIZE + key.size)
                              : NULL;
         if (entry == NULL) {

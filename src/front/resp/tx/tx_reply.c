@@ -16,10 +16,12 @@ static void end_job(struct coordinator *coordinator, struct buffer *value)
         .unnoticed = true,
         .taken_ns = coordinator->patience.since_ns < front->now_ns ? coordinator->patience.since_ns : front->now_ns,
         .now_ns = front->now_ns};
-    /* A batch has the commands of several connections, and a blocking command was shown when it came. */
-    if (coordinator->connection->stretch == 0 && block_client_of(coordinator->connection)->span_wait == NULL)
+    /* A batch has the commands of several connections. A blocking command and a driven script were shown earlier. */
+    bool is_shown = block_client_of(coordinator->connection)->span_wait != NULL ||
+                    (coordinator->lessons.drive.drives && coordinator->job != JOB_EXEC);
+    if (coordinator->connection->stretch == 0 && !is_shown)
         listen_show_spanning(coordinator->connection, buffer_span(&coordinator->whole),
-                             coordinator->outcome == TX_COMMIT);
+                             coordinator->outcome == TX_COMMIT || coordinator->outcome == TX_ASK);
     coordinator->connection->caller.group = coordinator->parties[coordinator->home].group;
     if (coordinator->job != JOB_COMMAND && coordinator->job != JOB_ENLIST)
         tx_abandon(coordinator->connection);

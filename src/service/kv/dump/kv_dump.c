@@ -40,7 +40,7 @@ static void write_zset(struct rdb_writer *writer, const struct kv_value *zset)
     }
 }
 
-static void write_hash(struct rdb_writer *writer, const struct kv_value *hash, bool timed)
+static void write_hash(struct rdb_writer *writer, const struct kv_value *hash, bool timed, struct kv_lead lead)
 {
     struct items_cursor cursor = kv_hash_walk(hash);
     rdb_write_length(writer, kv_hash_count(hash));
@@ -48,11 +48,14 @@ static void write_hash(struct rdb_writer *writer, const struct kv_value *hash, b
         rdb_write_string(writer, field.name);
         rdb_write_string(writer, field.value);
         if (timed)
-            rdb_write_unsigned(writer, field.deadline_ms == KV_NEVER ? UINT64_MAX : (uint64_t)field.deadline_ms, 8);
+            rdb_write_unsigned(
+                writer,
+                field.deadline_ms == KV_NEVER ? UINT64_MAX : (uint64_t)kv_lead_to_clock_ms(lead, field.deadline_ms), 8);
     }
 }
 
-static void write_payload(struct rdb_writer *writer, const struct kv_value *value, int64_t now_ms)
+/* The deadlines of fields are written less that lead. */
+static void write_payload(struct rdb_writer *writer, const struct kv_value *value, int64_t now_ms, struct kv_lead lead)
 {
     static const uint8_t tags[TYPE_COUNT] = {
         [TYPE_STRING] = RDB_STRING, [TYPE_LIST] = RDB_LIST, [TYPE_SET] = RDB_SET,
@@ -78,7 +81,7 @@ static void write_payload(struct rdb_writer *writer, const struct kv_value *valu
         write_zset(writer, value);
         break;
     case TYPE_HASH:
-        write_hash(writer, value, timed);
+        write_hash(writer, value, timed, lead);
         break;
     case TYPE_STREAM:
         rdb_write_stream(writer, &value->items, tag, now_ms, begin + DUMP_BYTES_MAX);
@@ -100,7 +103,7 @@ static void answer_payload(struct kv_call *call, const struct kv_value *value)
 {
     struct rdb_writer writer = {0};
     char digits[NUMBER_INTEGER_SIZE_MAX];
-    write_payload(&writer, value, call->kv->now_ms);
+    write_payload(&writer, value, call->kv->now_ms, call->kv->lead);
     struct span length = span_of(digits, number_print_u64(digits, writer.counted));
     if (kv_call_failed(call, writer.counted > DUMP_BYTES_MAX ? ERROR_TOO_LARGE_TO_DUMP : NULL) ||
         kv_answer_skips(call, strlen("$\r\n\r\n") + length.size + writer.counted))
@@ -110,7 +113,7 @@ static void answer_payload(struct kv_call *call, const struct kv_value *value)
     rdb_write_bytes(&writer, span_string("$"));
     rdb_write_bytes(&writer, length);
     rdb_write_bytes(&writer, span_string("\r\n"));
-    write_payload(&writer, value, call->kv->now_ms);
+    write_payload(&writer, value, call->kv->now_ms, call->kv->lead);
     rdb_write_bytes(&writer, span_string("\r\n"));
     call->kv->pool.usage = usage;
     (void)kv_call_failed(call, writer.failed ? KV_ERROR_MEMORY : NULL);
@@ -129,7 +132,7 @@ bool kv_dump_append(struct kv *kv, const struct spot *spot, struct buffer *out)
     struct kv_value value;
     kv_work(kv, kv_store_charge(kv, spot->entry) / 4);
     if (value_at(kv, spot, &value))
-        write_payload(&writer, &value, kv->now_ms);
+        write_payload(&writer, &value, kv->now_ms, (struct kv_lead){0});
     return !writer.failed;
 }
 

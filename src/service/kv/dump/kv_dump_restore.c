@@ -20,6 +20,7 @@ struct restoring {
     bool replace, absolute;
     bool pays; /* in steps, for all that it unpacks and reads, even if that is not stored */
     int64_t deadline_ms, idle_s, frequency; /* the last two: -1 unless they are given */
+    struct kv_lead lead;                    /* over the times that it names */
 
     struct rdb_reader reader;
     unsigned tag;
@@ -62,7 +63,9 @@ static const char *take_deadline(struct restoring *restoring, struct span text)
         return "ERR Invalid TTL value, must be >= 0";
     if (ms > INT64_MAX - from_ms)
         return "ERR invalid expire time in 'restore' command";
-    restoring->deadline_ms = ms == 0 ? KV_NEVER : from_ms + ms;
+    restoring->deadline_ms = ms == 0               ? KV_NEVER
+                             : restoring->absolute ? kv_lead_to_agreed_ms(restoring->lead, ms)
+                                                   : from_ms + ms;
     return NULL;
 }
 
@@ -158,8 +161,10 @@ static bool put_part(void *context, const struct rdb_part *part)
         return kv_set_add(value, part->name);
     case PART_SCORED:
         return kv_zset_put(value, part->name, part->score);
-    case PART_FIELD:
-        return is_over(restoring, part->deadline_ms) || kv_hash_put(value, part->name, part->value, part->deadline_ms);
+    case PART_FIELD: {
+        int64_t deadline_ms = kv_lead_to_agreed_ms(restoring->lead, part->deadline_ms);
+        return is_over(restoring, deadline_ms) || kv_hash_put(value, part->name, part->value, deadline_ms);
+    }
     case PART_ENTRY:
         kv_stream_append(row, part->id, part->value);
         break;
@@ -289,6 +294,7 @@ void kv_restore(struct kv_call *call)
 {
     struct restoring restoring = {.call = call, .key = kv_call_next(call), .idle_s = -1, .frequency = -1};
     struct span time = kv_call_next(call), payload = kv_call_next(call);
+    restoring.lead = call->kv->lead;
     restoring.pays = call->kv->level == 0 || call->kv->level >= LEVEL_SHARDS;
     while (kv_call_more(call))
         if (!take_option(&restoring))

@@ -171,6 +171,7 @@ void rdb_conversion_free(struct rdb_conversion *conversion)
     struct kv *kv = conversion->kv;
     struct heap *heap = kv->heap;
     kv_restore_close(kv);
+    kv_gone_clear(kv);
     for (uint32_t db = 0; db < KV_ALL_DATABASES; db++)
         kv_database_release(kv, kv->databases[db]);
     collect_all(kv);

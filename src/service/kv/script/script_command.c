@@ -36,6 +36,7 @@ static void own_time(struct kv_call *call)
 {
     char digits[NUMBER_INTEGER_SIZE_MAX];
     int64_t time_ns = call->time_ms > call->kv->now_ms ? call->time_ms * NS_PER_MS : call->kv->now_ns;
+    time_ns -= kv_lead_left_ms(call->kv->lead, time_ns / NS_PER_MS) * NS_PER_MS;
     kv_call_array(call, 2);
     kv_call_bulk(call, span_of(digits, number_print_i64(digits, time_ns / NS_PER_S)));
     kv_call_bulk(call, span_of(digits, number_print_i64(digits, time_ns % NS_PER_S / 1000)));

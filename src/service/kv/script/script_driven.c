@@ -1,11 +1,14 @@
 /* Scripts that a front drives (script_driven.h).
  *
- *   description = u8 flags, u64 steps, u64 bytes, i64 time in ns, u64 seed, and the source unless the command has it */
+ *   description = u8 flags, u64 steps, u64 bytes, i64 time in ns, u64 seed, and the source unless the command has it
+ *
+ * With the flag HAS_LEAD, the two numbers of the shard's lead (kv_lead.h) stand before the source. */
 #include "service/kv/script/script_driven.h"
 
 #include "service/kv/script/script.h"
 
 enum { STEPS_AT = 1, BYTES_AT = 9, TIME_AT = 17, SEED_AT = 25, SOURCE_AT = 33 };
+enum { HAS_LEAD = 1 << 6, LEAD_SIZE = 16 };
 
 struct driven_script {
     struct script script; /* first */
@@ -31,8 +34,13 @@ void script_describe(lua_State *lua)
     (void)lua;
     struct script *script = script_now();
     struct kv_call *call = script->call;
-    uint8_t *head = script_grow(SOURCE_AT);
-    head[0] = (uint8_t)script->flags;
+    bool has_lead = kv_lead_left_ms(call->kv->lead, call->kv->now_ms) > 0;
+    uint8_t *head = script_grow(SOURCE_AT + (has_lead ? LEAD_SIZE : 0));
+    head[0] = (uint8_t)(script->flags | (has_lead ? HAS_LEAD : 0));
+    if (has_lead) {
+        store_u64(head + SOURCE_AT, (uint64_t)call->kv->lead.at_ms);
+        store_u64(head + SOURCE_AT + 8, (uint64_t)call->kv->lead.ms);
+    }
     store_u64(head + STEPS_AT, (uint64_t)call->kv->settings[KV_SCRIPT_STEPS]);
     store_u64(head + BYTES_AT, script->job.bytes_max);
     store_u64(head + TIME_AT, (uint64_t)call->kv->now_ns);
@@ -73,6 +81,11 @@ void script_relay(struct script *script, const struct command *command)
     script_spend(driven->call_steps);
 }
 
+static size_t head_size_of(struct span description)
+{
+    return SOURCE_AT + (description.size > 0 && (description.data[0] & HAS_LEAD) != 0 ? LEAD_SIZE : 0);
+}
+
 static void set_up_state(struct driven_script *driven, const struct driven_start *start)
 {
     static const struct group_spec no_group;
@@ -89,6 +102,8 @@ static void set_up_state(struct driven_script *driven, const struct driven_start
     kv->log = start->log;
     kv->now_ns = *start->time_ns;
     kv->now_ms = kv->now_ns / NS_PER_MS;
+    if ((head[0] & HAS_LEAD) != 0)
+        kv->lead = (struct kv_lead){(int64_t)load_u64(head + SOURCE_AT), (int64_t)load_u64(head + SOURCE_AT + 8)};
     kv->admitted_max = UINT64_MAX;
     kv->settings[KV_SCRIPT_STEPS] = (int64_t)load_u64(head + STEPS_AT);
     kv->settings[KV_SCRIPT_MEMORY] = (int64_t)load_u64(head + BYTES_AT);
@@ -114,15 +129,15 @@ static bool set_up_script(struct driven_script *driven, const struct driven_star
     struct script *script = &driven->script;
     const uint8_t *head = start->description.data;
     uint16_t op = start->command.op;
-    *script =
-        (struct script){.job = {.source = span_from(start->description, SOURCE_AT), .random = load_u64(head + SEED_AT)},
-                        .call = &driven->call,
-                        .name = kv_call_next(&driven->call),
-                        .flags = head[0],
-                        .db = driven->call.db,
-                        .runs = true,
-                        .joins = start->joins,
-                        .is_driven = true};
+    *script = (struct script){.job = {.source = span_from(start->description, head_size_of(start->description)),
+                                      .random = load_u64(head + SEED_AT)},
+                              .call = &driven->call,
+                              .name = kv_call_next(&driven->call),
+                              .flags = head[0] & ~(unsigned)HAS_LEAD,
+                              .db = driven->call.db,
+                              .runs = true,
+                              .joins = start->joins,
+                              .is_driven = true};
     if (has_source(op)) {
         script->job.source = script->name;
         script_sha(script->job.source, driven->sha);
@@ -144,8 +159,9 @@ static enum driven_end conclude(struct driven_script *driven, enum script_end en
 
 struct driven_script *driven_script_start(const struct driven_start *start, enum driven_end *end)
 {
-    struct driven_script *driven = start->description.size >= SOURCE_AT ? heap_alloc_zero(start->heap, sizeof *driven)
-                                                                        : NULL;
+    struct driven_script *driven = start->description.size >= head_size_of(start->description)
+                                       ? heap_alloc_zero(start->heap, sizeof *driven)
+                                       : NULL;
     if (driven == NULL)
         return NULL;
     driven->reply.heap = driven->called.heap = driven->paused.heap = start->heap;

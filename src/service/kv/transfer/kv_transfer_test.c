@@ -390,6 +390,7 @@ static void test_pieces_of_one_byte_carry_a_key(void **state)
     (void)state;
     run.piece_size = 1;
     expect(at(GIVER), "SET key value", "+OK|");
+    expect(at(FOLLOWER), "SET key value", "+OK|");
     begin(0, SLOT_COUNT, false, "");
     move_all(4000);
     expect(at(RECEIVER), "GET key", "$5|value|");

@@ -172,6 +172,7 @@ void kv_transfer_adopt(struct kv_call *call)
         kv_notice_slots(kv, transfer->slice_first, transfer->slice_end);
         transfer->phase = SLICE_NONE;
         kv->removals.any = kv->index; /* a key that is absent here may have come and gone at the giver */
+        kv_gone_note_slots(kv, transfer->slice_first, transfer->slice_end);
         kv_row_clear(kv, TRANSFER_STAGED);
         transfer_store(kv);
     }

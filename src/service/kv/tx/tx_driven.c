@@ -11,6 +11,7 @@
 
 static const char TIMES[] = "tx times";
 static const char STRAYED[] = "TRYAGAIN the script needs keys of other shards; nothing was executed";
+static const char OUTDATED[] = "DEADLOCK a key has expired while the script ran; nothing of it has taken effect";
 
 /* ---- deferring ---- */
 
@@ -102,29 +103,48 @@ bool driven_outlives(const struct kv *kv, const struct tx_part *part, uint32_t d
     return spot.block != NULL && spot.entry == NULL && entry_deadline_ms(spot.block) > part->began_ms;
 }
 
-/* Until a key is locked, others may have seen that it has expired. So it must not come back at an earlier time. */
-static void drop_if_expired(struct kv *kv, uint32_t db, struct span key)
+static bool has_expired_after(struct kv *kv, const struct spot *spot, int64_t time_ms)
 {
-    struct spot spot = kv_store_find(kv, db, key);
-    if (spot.block != NULL && spot.entry == NULL && kv_shard_owns(&kv->shard, key) && !tx_holds_key(kv, key))
-        (void)kv_store_drop(kv, &spot);
+    if (spot->entry == NULL)
+        return kv_gone_expired_after(kv, spot, time_ms);
+    if (spot->entry->type != TYPE_HASH)
+        return false;
+    struct items row = entry_items(kv, spot->entry);
+    return kv_gone_expired_after(kv, spot, time_ms) ||
+           kv_value_first_deadline_ms(&row, TYPE_HASH, (enum kv_encoding)spot->entry->encoding) <= kv->now_ms;
 }
 
-static void drop_expired_keys(struct kv *kv, const struct tx_step *step)
+/* Until a key is locked, others may have seen that it has expired. So it must not come back at an earlier time. False:
+ * it, or a field of it, may have expired since the step's time, so the step can neither see nor miss it. */
+static bool drop_if_expired(struct kv *kv, const struct tx_step *step, uint32_t db, struct span key)
 {
+    struct spot spot = kv_store_find(kv, db, key);
+    if ((spot.entry != NULL && spot.entry->type != TYPE_HASH) || !kv_shard_owns(&kv->shard, key) ||
+        tx_holds_key(kv, key))
+        return true;
+    if (spot.entry == NULL)
+        (void)kv_store_drop(kv, &spot);
+    return step->time_ms == 0 || (kv->level != 0 && kv->level < LEVEL_DEADLINES) ||
+           !has_expired_after(kv, &spot, step->time_ms);
+}
+
+static bool drop_expired_keys(struct kv *kv, const struct tx_step *step)
+{
+    bool is_timely = true;
     struct span rest = step->parcel, bytes;
     struct command command;
     for (struct tx_parcelled item; tx_parcel_next(&rest, &item);)
-        drop_if_expired(kv, item.db, item.key);
+        is_timely &= drop_if_expired(kv, step, item.db, item.key);
     for (rest = step->commands; argument_next(&rest, &bytes) && command_open(bytes, &command);) {
         const struct command_spec *spec = command_by_op(command.op);
         if (spec == NULL)
             continue;
         struct command_keys keys = command_keys_of(spec, &command);
         for (struct span key; command_keys_next(&keys, &key);)
-            drop_if_expired(kv, command.flags & KV_FLAG_DATABASE, key);
+            is_timely &= drop_if_expired(kv, step, command.flags & KV_FLAG_DATABASE, key);
     }
     kv->change_counted = false;
+    return is_timely;
 }
 
 /* ---- steps ---- */
@@ -163,8 +183,8 @@ bool driven_run(struct kv_call *call, const struct tx_step *step, struct tx_part
 {
     struct kv *kv = call->kv;
     int64_t now_ms = kv->now_ms, printed_ms = call->time_ms;
-    if (part->driven)
-        drop_expired_keys(kv, step);
+    if (part->driven && kv_call_failed(call, drop_expired_keys(kv, step) ? NULL : OUTDATED))
+        return false;
     if ((step->manner & TX_DRIVEN_LOCKS) != 0)
         return lock_only(call, step, part);
     if (part->driven && step->time_ms > 0 && step->time_ms < now_ms)

@@ -8,7 +8,8 @@
  *
  * - A script command is not run, but is answered with the script's description.
  * - Its commands see the transaction's time, and so a key that was there when it was locked does not expire for them.
- *   The shard keeps such keys, and their other readers wait.
+ *   The shard keeps such keys, and their other readers wait. From LEVEL_DEADLINES on, a key that has expired between
+ *   that time and its locking fails the step like a conflict, so that the front repeats the transaction at a later time.
  * - If a script has called its commands, its answer may have one more element after the parcel: the steps of work that they
  *   have taken beyond the usual, for the script's budget.
  * - It takes keys out of the order of groups, so it never waits for them, and fails with DEADLOCK at once. The front

@@ -180,6 +180,8 @@ static uint16_t preview(struct kv_call *call, const struct tx_step *step, struct
     uint64_t swapped[KV_ALL_DATABASES];
     uint16_t emptied = 0;
     memcpy(swapped, kv->swapped, sizeof swapped);
+    bool listens = kv->gone.listens;
+    kv->gone.listens = false;
     kv_undo_begin(kv);
     flush_noted(kv);
     drafts_install(kv, note->holder);
@@ -198,6 +200,7 @@ static uint16_t preview(struct kv_call *call, const struct tx_step *step, struct
     kv_undo_end(kv, false);
     kv->telling.wanted = wanted;
     memcpy(kv->swapped, swapped, sizeof swapped);
+    kv->gone.listens = listens;
     kv->shard = shard;
     kv->figures = figures;
     kv->change_counted = false;

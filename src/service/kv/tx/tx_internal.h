@@ -208,6 +208,14 @@ bool workspace_run(struct kv_call *call, const struct tx_step *step, struct tx_p
 /* While one runs. */
 const struct tx_step *workspace_step(const struct kv *kv);
 
+/* --- tx_monitor.c --- */
+
+bool monitor_is_listening(const struct kv *kv);
+/* Tells of a whole command that the step has executed; `scripted`: a script of the step has called it. */
+void monitor_tell(struct kv *kv, const struct tx_step *step, struct span bytes, bool scripted);
+/* The same for all commands of a step that has had no workspace. */
+void monitor_tell_step(struct kv *kv, const struct tx_step *step);
+
 /* --- tx_step.c --- */
 
 bool step_open(const struct command *command, struct tx_step *out);

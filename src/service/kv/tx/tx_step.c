@@ -231,14 +231,20 @@ static bool is_sound(const struct kv_call *call, const struct tx_step *step)
 
 static bool run_commands(struct kv_call *call, const struct tx_step *step, struct tx_part *part)
 {
+    bool done;
     if (part->outsider_count == 0 && blind_suits(call, step))
-        return blind_run(call, step, part);
-    if (part->outsider_count == 0 && deletion_suits(call, step))
-        return deletion_run(call, step, part);
-    if (stash_suits(step))
-        return stash_run(call, step, part);
-    bool for_all = (step->head.flags & TX_EXCLUSIVE) != 0 && exclusive_is_for_all_groups(step);
-    return (for_all ? exclusive_run : workspace_run)(call, step, part);
+        done = blind_run(call, step, part);
+    else if (part->outsider_count == 0 && deletion_suits(call, step))
+        done = deletion_run(call, step, part);
+    else if (stash_suits(step))
+        done = stash_run(call, step, part);
+    else if ((step->head.flags & TX_EXCLUSIVE) != 0 && exclusive_is_for_all_groups(step))
+        done = exclusive_run(call, step, part);
+    else
+        return workspace_run(call, step, part);
+    if (done)
+        monitor_tell_step(call->kv, step);
+    return done;
 }
 
 static bool run(struct kv_call *call, const struct tx_step *step, struct tx_part *part)

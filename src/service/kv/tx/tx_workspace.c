@@ -30,11 +30,13 @@ struct workspace {
     struct items touched;                /* database (1), key  ->  u8 it was there */
     struct items guests;                 /* key */
     struct buffer wanted;                /* a parcel of keys that must be borrowed too */
+    struct buffer executed;              /* for monitors, each an argument: u8 by a script, and a whole command */
     struct excerpts excerpts;            /* among the guests */
     struct loans loans;
     struct meter_step meter;
     uint64_t steps; /* of work, that its commands have taken */
     const char *error;
+    bool monitored, lost_executed;
     bool receiving; /* guests */
     bool deleting;  /* the key that is being looked for is about to be deleted */
     bool keys_only; /* no command of the step needs the bytes of a string */
@@ -404,6 +406,30 @@ void tx_step_notes_failure(const struct kv_call *call, const char *error)
         space->error = error;
 }
 
+/* The step's notices are replicated, so these are kept apart. */
+void tx_workspace_tell(struct kv *kv, struct span command, bool scripted)
+{
+    enum { HEAP_SHARE = 16 };
+    struct workspace *space = kv->tx.workspace;
+    if (!space->monitored || space->lost_executed)
+        return;
+    bool fits = space->executed.size + command.size <= heap_size(kv->heap) / HEAP_SHARE;
+    uint8_t *at = fits ? buffer_grow(&space->executed, ARGUMENT_HEADER_SIZE + 1 + command.size) : NULL;
+    space->lost_executed = at == NULL;
+    if (at == NULL)
+        return;
+    store_u32(at, (uint32_t)(1 + command.size));
+    at[ARGUMENT_HEADER_SIZE] = scripted;
+    memcpy(at + ARGUMENT_HEADER_SIZE + 1, command.data, command.size);
+}
+
+static void tell_executed(struct kv *kv, const struct workspace *space)
+{
+    kv->telling.missed |= space->lost_executed;
+    for (struct span rest = buffer_span(&space->executed), noted; argument_next(&rest, &noted);)
+        monitor_tell(kv, space->step, kv_key_name(noted, 1), noted.data[0] != 0);
+}
+
 /* Of messages alone, and at every member: they are kept for the commit. */
 static struct buffer run_for_notices(struct kv_call *call, struct buffer *parcel)
 {
@@ -566,6 +592,8 @@ bool workspace_run(struct kv_call *call, const struct tx_step *step, struct tx_p
     struct kv *kv = call->kv;
     struct workspace space = {
         .step = step, .touched.pool = &kv->pool, .guests.pool = &kv->pool, .wanted.heap = kv->heap};
+    space.executed.heap = kv->heap;
+    space.monitored = monitor_is_listening(kv);
     space.keys_only = needs_keys_only(kv, step);
     space.meter.bytes_before = kv->bytes;
     space.excerpts = (struct excerpts){.borrowed.pool = &kv->pool, .wanted = &space.wanted};
@@ -587,6 +615,9 @@ bool workspace_run(struct kv_call *call, const struct tx_step *step, struct tx_p
     clear(kv);
     kv->change_counted &= kept;
     kv->telling = telling;
+    if (kept)
+        tell_executed(kv, &space);
+    buffer_free(&space.executed);
     buffer_free(&notices);
     buffer_free(&parcel);
     return kept;

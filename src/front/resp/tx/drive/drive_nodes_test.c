@@ -240,6 +240,68 @@ static void a_script_has_one_time(void **state)
     ask(reader, "EXISTS c d", "$1 1 :0");
 }
 
+/* The script comes to the second key after both have expired, and it has been reclaimed by then. */
+static void keys_with_one_deadline_expire_together(void **state)
+{
+    (void)state;
+    static const char *const kinds[][3] = {
+        {"call('set', key, 1, 'px', 60)", "call('exists', 'a')", "call('exists', 'c')"},
+        {"call('hset', key, 'f', 1, 'g', 1) call('hpexpire', key, 60, 'fields', 1, 'f')", "call('hlen', 'a') - 1", "call('hlen', 'c') - 1"},
+    };
+    char text[TEXT_SIZE];
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+        snprintf(text, sizeof text, EVAL("for _, key in ipairs(KEYS) do %s end") "2 a c", kinds[i][0]);
+        send_to(writer, text);
+        await_reply(writer);
+        hears(writer, "$-1");
+        snprintf(text, sizeof text,
+                 EVAL("local first = %s for i = 1, 100 do call('incr', 'd') end return {first, %s}") "2 a c",
+                 kinds[i][1], kinds[i][2]);
+        send_to(writer, text);
+        await_pause(writer, 0);
+        while (writer->coordinator->lessons.drive.conflicts == 0)
+            await_pause(writer, 1);
+        await_reply(writer);
+        hears(writer, "\\*2 :0 :0");
+    }
+    ask(writer, "GET d", "$3 200");
+}
+
+static void a_watch_notices_a_key_that_came_and_went(void **state)
+{
+    (void)state;
+    struct connection *other = connect_to(2);
+    ask(writer, "WATCH a b", "+OK");
+    ask(other, "MSET c 1 d 1;DEL c d", "+OK :2");
+    ask(writer, "MULTI;MSET a 1 b 1;DEL a b;EXEC", "+OK +QUEUED +QUEUED \\*2 +OK :2");
+    ask(writer, "WATCH a b", "+OK");
+    ask(other, "MSET a 1 c 1;DEL a c", "+OK :2");
+    ask(writer, "MULTI;MSET a 1 b 1;EXEC", "+OK +QUEUED \\*-1");
+
+    uint32_t first_owner = owner_of("a");
+    ask(writer, "WATCH a", "+OK");
+    begin_transfer(owner_of("b"), 12000);
+    end_transfer();
+    ask(other, "SET a 1;DEL a", "+OK :1");
+    begin_transfer(first_owner, 12000);
+    end_transfer();
+    assert_int_equal(owner_of("a"), first_owner);
+    ask(writer, "MULTI;SET a 1;EXEC", "+OK +QUEUED \\*-1");
+}
+
+static void a_watch_notices_a_key_that_came_and_went_with_a_group(void **state)
+{
+    (void)state;
+    struct connection *watcher = connect_to(2);
+    ask(watcher, "WATCH p:k", "+OK");
+    write_promptly("GROUP.CREATE p PROTOCOL raft K 1 PREFIX p:");
+    write_promptly("SET p:k 1");
+    write_promptly("GROUP.DROP p");
+    pass(1000);
+    ask(watcher, "MULTI;SET p:k 2;EXEC", "+OK +QUEUED \\*-1");
+    ask(watcher, "WATCH p:k;MULTI;SET p:k 2;EXEC", "+OK +OK +QUEUED \\*1 +OK");
+}
+
 /* The first runs for longer than the lease of its first step, and than the timeout of those that wait for it. */
 static void a_long_script_outlasts_its_timeout_and_a_transfer(void **state)
 {
@@ -347,6 +409,9 @@ int main(void)
         SHARDED(the_rights_of_the_user_hold),
         SHARDED(scripts_that_take_keys_in_opposite_orders_finish),
         SHARDED(a_script_has_one_time),
+        SHARDED(keys_with_one_deadline_expire_together),
+        SHARDED(a_watch_notices_a_key_that_came_and_went),
+        SHARDED(a_watch_notices_a_key_that_came_and_went_with_a_group),
         SHARDED(a_long_script_outlasts_its_timeout_and_a_transfer),
         SHARDED(scripts_wait_while_those_that_are_paused_fill_their_memory),
         SHARDED(script_kill_ends_only_a_long_script),

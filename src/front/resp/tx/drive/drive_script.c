@@ -74,6 +74,9 @@ const char *drive_begin_script(struct coordinator *coordinator, struct command s
     const char *error = plan_involve(coordinator, group);
     if (error != NULL)
         return error;
+    if (coordinator->job != JOB_EXEC)
+        listen_show_spanning(coordinator->connection,
+                             coordinator->whole.size > 0 ? buffer_span(&coordinator->whole) : script.whole, true);
     struct party *party = plan_party_in(coordinator, group);
     bool whole = driven_script_question(&script, &question) &&
                  command_argument(&party->commands, buffer_span(&question)) &&
