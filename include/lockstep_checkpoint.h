@@ -76,7 +76,7 @@ struct lockstep_checkpoints;
 
 /* Collective. Reads the newest whole checkpoint of that name, if there is one, and rewrites from parity what is damaged
  * or missing. If parity does not suffice, it takes an older one. Errors:
- *   LOCKSTEP_ERROR_CORRUPT        there were whole checkpoints, and none can be restored
+ *   LOCKSTEP_ERROR_CORRUPT        there were whole checkpoints, and none can be restored, or only blocks are left
  *   LOCKSTEP_ERROR_WRONG_CLUSTER  the files are those of another job, or of another number or placement of ranks
  *   LOCKSTEP_ERROR_VERSION        they are of a later format
  *   LOCKSTEP_ERROR_BUSY           another process has them open

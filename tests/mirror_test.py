@@ -48,12 +48,14 @@ class Server:
     def __init__(self, folder, port, data=None, mirror=None):
         self.folder, self.port, self.round, self.process = folder, port, 0, None
         self.data, self.mirror, self.log = data or folder / "data", mirror or folder / "mirror", folder / "log"
+        self.environment = None
 
     def launch(self, *more, mirror=True):
         command = [PROGRAM, "server", "--data", self.data, "--listen", f"127.0.0.1:{self.port}", "--log-size", "16mb",
                    "--http-port", str(self.port + 1), *(["--mirror", self.mirror] if mirror else []), *more]
         with open(self.log, "w", encoding="utf-8") as log:
-            self.process = subprocess.Popen(command, stdout=log, stderr=log, stdin=subprocess.DEVNULL)
+            self.process = subprocess.Popen(command, stdout=log, stderr=log, stdin=subprocess.DEVNULL,
+                                            env=self.environment)
 
     def start(self, *more, mirror=True):
         self.launch(*more, mirror=mirror)

@@ -1,4 +1,4 @@
-/* Preloaded into a node by watching_test.py and advice_test.py: a slow disk and a wrong clock, as the file in
+/* Preloaded into a node by several tests: a slow disk and a wrong clock, as the file in
  * WATCHING_FAULTS says. With WATCHING_DISK only the files below that path are slow. With WATCHING_NO_TMPFS, tmpfs
  * passes for a disk. */
 #define _GNU_SOURCE
@@ -34,6 +34,14 @@ static int is_on_slow_disk(int fd)
 int fstatfs(int fd, struct statfs *out)
 {
     int result = (int)syscall(SYS_fstatfs, fd, out);
+    if (result == 0 && out->f_type == TMPFS_MAGIC && getenv("WATCHING_NO_TMPFS") != NULL)
+        out->f_type = EXT4_SUPER_MAGIC;
+    return result;
+}
+
+int statfs(const char *path, struct statfs *out)
+{
+    int result = (int)syscall(SYS_statfs, path, out);
     if (result == 0 && out->f_type == TMPFS_MAGIC && getenv("WATCHING_NO_TMPFS") != NULL)
         out->f_type = EXT4_SUPER_MAGIC;
     return result;

@@ -572,6 +572,14 @@ void real_disk_await_writes(struct real_disk *disk)
         disk_worker_await(disk->log_worker);
 }
 
+void real_disk_drop_waiting(struct real_disk *disk)
+{
+    if (disk->worker == NULL)
+        return;
+    disk_worker_drop(disk->log_worker);
+    disk_worker_drop(disk->worker);
+}
+
 void real_disk_pause(struct real_disk *disk)
 {
     if (disk->worker == NULL)

@@ -67,6 +67,8 @@ void real_disk_limit_log(struct real_disk *disk, uint32_t unclaimed);
 uint32_t real_disk_pending(const struct real_disk *disk);
 /* Returns when the durable writes that were submitted are done. Their completions follow from the loop, as usual. */
 void real_disk_await_writes(struct real_disk *disk);
+/* The operations that have not begun fail, and no longer use their memory. Their completions follow as usual. */
+void real_disk_drop_waiting(struct real_disk *disk);
 /* Around a fork, as disk_worker_pause and disk_worker_resume. Any thread may pause while the loop does not run. */
 void real_disk_pause(struct real_disk *disk);
 bool real_disk_resume(struct real_disk *disk, bool forked);

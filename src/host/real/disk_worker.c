@@ -200,6 +200,21 @@ void disk_worker_give(struct disk_worker *worker, struct disk_job *job)
     pthread_cond_signal(&worker->wake);
 }
 
+void disk_worker_drop(struct disk_worker *worker)
+{
+    pthread_mutex_lock(&worker->lock);
+    struct disk_job *job = worker->waiting.first;
+    queue_init(&worker->waiting);
+    for (struct disk_job *next; job != NULL; job = next) {
+        next = job->next;
+        if (!job->remains)
+            disk_job_give_up(job);
+        queue_put(job->remains ? &worker->waiting : &worker->done, job);
+    }
+    pthread_mutex_unlock(&worker->lock);
+    worker->notify(worker->context);
+}
+
 void disk_worker_await(struct disk_worker *worker)
 {
     pthread_mutex_lock(&worker->lock);

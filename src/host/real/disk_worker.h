@@ -22,6 +22,8 @@ void disk_worker_pause(struct disk_worker *worker);
 bool disk_worker_resume(struct disk_worker *worker, bool forked);
 
 void disk_worker_give(struct disk_worker *worker, struct disk_job *job);
+/* The jobs that have not begun are done at once, with ERROR_CLOSED. */
+void disk_worker_drop(struct disk_worker *worker);
 /* Returns when all jobs that were given are done. */
 void disk_worker_await(struct disk_worker *worker);
 /* All jobs that are done, oldest first, linked by `next`; NULL if none. */

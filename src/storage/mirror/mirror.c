@@ -306,9 +306,22 @@ static int door_now(struct disk *door, const struct disk_request *request)
     return result == DISK_DONE ? OK : result;
 }
 
+static void take_result(struct mirror *mirror, struct mirror_operation *operation, unsigned side, int status)
+{
+    operation->awaited[side] = false;
+    operation->results[side] = status;
+    if (operation->awaited[1 - side])
+        return;
+    uint64_t own_token = operation->token;
+    int result = conclude(mirror, operation);
+    mirror->options.complete(mirror->options.context, own_token, result);
+}
+
 void mirror_complete(struct mirror *mirror, unsigned side, uint64_t token, int status)
 {
-    mirror->sides[side].pending--;
+    bool was_abandoned = mirror->sides[side].abandoned;
+    if (--mirror->sides[side].pending == 0)
+        mirror->sides[side].abandoned = false;
     if (token == MIRROR_TOKEN_FILL) {
         mirror_fill_complete(mirror, status);
         return;
@@ -317,15 +330,21 @@ void mirror_complete(struct mirror *mirror, unsigned side, uint64_t token, int s
         mirror_round_complete(mirror, status);
         return;
     }
-    invariant(token < mirror->operation_count && mirror->operations[token].awaited[side], "what completes was begun");
-    struct mirror_operation *operation = &mirror->operations[token];
-    operation->awaited[side] = false;
-    operation->results[side] = status;
-    if (operation->awaited[1 - side])
+    if (was_abandoned)
         return;
-    uint64_t own_token = operation->token;
-    int result = conclude(mirror, operation);
-    mirror->options.complete(mirror->options.context, own_token, result);
+    invariant(token < mirror->operation_count && mirror->operations[token].awaited[side], "what completes was begun");
+    take_result(mirror, &mirror->operations[token], side, status);
+}
+
+bool mirror_abandon(struct mirror *mirror, unsigned side, const char *reason)
+{
+    if (mirror->sides[side].status.state != MIRROR_AWAY && !mirror_lose(mirror, side, reason))
+        return false;
+    mirror->sides[side].abandoned = mirror->sides[side].pending > 0;
+    for (uint32_t i = 0; i < mirror->operation_count; i++)
+        if (mirror->operations[i].used && mirror->operations[i].awaited[side])
+            take_result(mirror, &mirror->operations[i], side, ERROR_IO);
+    return true;
 }
 
 /* ---- files ---- */

@@ -23,7 +23,7 @@
  * (mirror_fill.c). Nothing else is ever overwritten: neither a directory with other files, nor a side that went on
  * alone or with a third disk.
  *
- * LIMITS. An operation waits for a side that hangs, as it does for a single disk. The room is that of the fuller
+ * LIMITS. An operation waits for a side that hangs until the host gives that side up. The room is that of the fuller
  * side. */
 #ifndef LOCKSTEP_STORAGE_MIRROR_MIRROR_H
 #define LOCKSTEP_STORAGE_MIRROR_MIRROR_H
@@ -101,9 +101,12 @@ void mirror_tick(struct mirror *mirror, int64_t now_ns);
 
 /* The host has seen that a side is gone. False: it is the only current one, and stays. */
 bool mirror_lose(struct mirror *mirror, unsigned side, const char *reason);
+/* As mirror_lose, for a side that hangs: the operations that wait for it complete now. One that the side does later may
+ * write bytes that the caller has changed meanwhile, which is no worse than a torn write. */
+bool mirror_abandon(struct mirror *mirror, unsigned side, const char *reason);
 /* True if the side is away and none of its operations is under way: the mirror has let go of its door. */
 bool mirror_is_rid_of(const struct mirror *mirror, unsigned side);
-/* True if an operation of the mirror's door waits for that side. One that was begun does so even if it is away. */
+/* True if an operation of the mirror's door waits for that side. It does so even if the side is away. */
 bool mirror_awaits(const struct mirror *mirror, unsigned side);
 /* Offers a disk for a side that it is rid of, after mirror_begin. False: not taken, and its status says why. */
 bool mirror_attach(struct mirror *mirror, unsigned side, struct disk *disk);

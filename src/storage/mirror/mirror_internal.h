@@ -23,6 +23,7 @@ struct mirror_side {
     struct disk *disk;
     struct mirror_status status;
     uint32_t pending; /* operations that were submitted to it */
+    bool abandoned;   /* and nothing waits for those any more */
     uint64_t round;   /* of its note */
 };
 

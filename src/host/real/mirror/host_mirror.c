@@ -36,6 +36,7 @@ enum {
     REPAIRS_TOLD_S = 10,
     HANG_S = 2,
     HANG_TOLD_S = 60,
+    HANG_S_MAX = 15, /* then the side is given up, if the other is current */
     IN_MEMORY_INLINE_BYTES_MAX = 1 << 20,
     HEAP_KEPT_BYTES = 1 << 20,
 };
@@ -139,13 +140,15 @@ static bool side_is_the_other(const struct side *side)
     return other->disk != NULL && side->device == other->device && side->inode == other->inode;
 }
 
-/* The loop writes to memory itself, which takes less than to wake a thread. */
+/* The loop writes to memory itself, which takes less than to wake a thread. A disk may hang, so it gets a thread. */
 static int side_open(struct side *side, char *why, size_t why_size)
 {
     struct statfs system;
     size_t inline_max = (size_t)side->host->options.disk_inline_bytes_max;
     side->in_memory = statfs(side->path, &system) == 0 && system.f_type == TMPFS_MAGIC;
-    if (side->in_memory && inline_max > 0 && inline_max < IN_MEMORY_INLINE_BYTES_MAX)
+    if (!side->in_memory)
+        inline_max = 0;
+    if (inline_max > 0 && inline_max < IN_MEMORY_INLINE_BYTES_MAX)
         inline_max = IN_MEMORY_INLINE_BYTES_MAX;
     const struct real_disk_options options = {
         .path = side->path, .inline_bytes_max = inline_max, .complete = on_side_complete, .context = side};
@@ -163,15 +166,14 @@ static void side_let_go(struct side *side)
     side->disk = NULL;
 }
 
-/* The first current side is the host's home. The loop may wait for that disk, while a thread writes to the other. */
+/* The first current side is the host's home. */
 static void choose_home(struct real_host *host)
 {
     struct side *home = &host->mirror->sides[status_of(&host->mirror->sides[0])->state == MIRROR_CURRENT ? 0 : 1];
-    struct side *other = other_of(home);
-    if (other->disk != NULL)
-        real_disk_spare_loop(other->disk, !other->in_memory);
     if (host->disk == home->disk)
         return;
+    if (other_of(home)->disk != NULL)
+        real_disk_spare_loop(other_of(home)->disk, false);
     host->disk = home->disk;
     host->home = home->path;
     real_disk_spare_loop(home->disk, false);
@@ -235,7 +237,6 @@ static void tell_repairs(struct side *side, int64_t now_ns)
     side->repairs_told_ns = now_ns + REPAIRS_TOLD_S * NS_PER_S;
 }
 
-/* The mirror waits for a side that hangs (storage/mirror/mirror.h), so the operator has to make that side fail. */
 static void tell_hang(struct real_host *host, int64_t now_ns)
 {
     struct host_mirror *pair = host->mirror;
@@ -254,8 +255,8 @@ static void tell_hang(struct real_host *host, int64_t now_ns)
     report(&host->report, REPORT_WARNING,
            "node %u has waited %" PRId64 " s for a write to %s, and stores nothing until that ends or fails; %s",
            host->options.id, waited_s, directory,
-           is_dispensable ? "if that disk hangs (dmesg), take its device offline, and the node goes on with the other "
-                            "side. Unmounting it is not enough"
+           is_dispensable ? "it soon goes on with the other side. If that disk hangs (dmesg), take its device offline, "
+                            "which also lets the node end. Unmounting it is not enough"
                           : "check that disk (dmesg), which has the only current copy");
 }
 
@@ -274,6 +275,26 @@ static void side_watch(struct side *side)
         &side->host->report, REPORT_ERROR,
         "node %u: %s was emptied or replaced, or cannot be read, and it was the only current copy; save a backup now",
         side->host->options.id, side->path);
+}
+
+static int64_t side_awaited_s(const struct side *side, int64_t now_ns)
+{
+    int64_t since_ns = side->disk != NULL ? real_disk_awaited_ns(side->disk) : 0;
+    return since_ns != 0 ? (now_ns - since_ns) / NS_PER_S : 0;
+}
+
+/* If both sides are slow, neither is the better one. The disk stays open until its writes have returned. */
+static void side_abandon_if_hung(struct side *side, int64_t now_ns)
+{
+    char reason[MIRROR_REASON_SIZE];
+    struct mirror *mirror = side->host->mirror->mirror;
+    if (side_awaited_s(side, now_ns) < HANG_S_MAX || side_awaited_s(other_of(side), now_ns) >= HANG_S ||
+        (status_of(side)->state == MIRROR_AWAY && !mirror_awaits(mirror, side->place)) ||
+        status_of(other_of(side))->state != MIRROR_CURRENT)
+        return;
+    snprintf(reason, sizeof reason, "a write to it has hung for %d s", HANG_S_MAX);
+    real_disk_drop_waiting(side->disk);
+    (void)mirror_abandon(mirror, side->place, reason);
 }
 
 /* Why the old copy on that side is not overwritten yet; NULL: it may be. The pass is as little throttled as the refill,
@@ -380,6 +401,7 @@ static void tend(struct real_host *host)
     bool filling = false;
     tell_hang(host, now_ns); /* first, since a look at that directory may hang too */
     for (struct side *side = pair->sides; side < pair->sides + MIRROR_SIDES; side++) {
+        side_abandon_if_hung(side, now_ns);
         if (status_of(side)->state != MIRROR_AWAY)
             side_watch(side);
         else if (side->disk == NULL && side->closed == NULL)
