@@ -10,6 +10,10 @@
  * know (KEPT), and the word of those counts whose table was complete most recently. A station that was left out cannot
  * tell whether a safe message followed, so it names keepers for all groups.
  *
+ * The shared station may have restarted. Then those with a past are a minority, and there may have been a view without
+ * them. So their state counts only as a claim while one of its members is absent. A guarded group waits for every
+ * absent station, since any may have joined it in that view.
+ *
  * Stations of older releases skip these words. While one of them is present nobody waits, so that all decide alike. */
 #include "lib/group/station_internal.h"
 
@@ -20,17 +24,30 @@ static uint32_t with_state(const struct group *group)
 
 /* ---- views ---- */
 
-void keepers_view(struct lockstep_station *station, bool merged)
+static uint32_t place_in(const struct lockstep_station *station, const struct effect_view_member *member)
+{
+    return (uint32_t)spec_member_place(&station->spec, member->node);
+}
+
+void keepers_view(struct lockstep_station *station, const struct effect_view *view, bool merged)
 {
     struct keepers *self = &station->keepers;
     if (merged) {
         self->used = !station->partitionable && !station_breaks(station, STATION_KEEPERS_FORGOTTEN);
+        self->doubts_gaps = self->used && !station_breaks(station, STATION_MINORITY_TRUSTED);
         self->best_known = 0;
+        uint32_t remembering = 0;
         for (uint32_t rest = station->present; rest != 0; rest &= rest - 1) {
             const struct peer *peer = &station->peers[set_first(rest)];
             self->used &= peer->knows_keepers;
+            self->doubts_gaps &= peer->doubts_gaps;
+            remembering |= peer->known != 0 ? set_of(set_first(rest)) : 0;
             self->best_known = peer->known > self->best_known ? peer->known : self->best_known;
         }
+        self->has_gap = self->doubts_gaps && set_is_majority(~remembering, station->electorate.voters);
+        memset(self->incarnations, 0, sizeof self->incarnations);
+        for (uint32_t i = 0; i < view->member_count; i++)
+            self->incarnations[place_in(station, &view->members[i])] = view->members[i].incarnation;
     }
     if (station->leads)
         self->known = station->view;
@@ -48,6 +65,31 @@ void keepers_note(const struct lockstep_station *station, struct group *group)
 {
     if (group->guarded || !station->leads)
         group->keepers |= with_state(group) & ~group->leavers;
+}
+
+static uint32_t absent_stations(const struct lockstep_station *station)
+{
+    return station->electorate.listed & ~station->present;
+}
+
+bool keepers_suspect_gap(const struct lockstep_station *station, const struct effect_view *view)
+{
+    uint32_t remembering = 0;
+    for (uint32_t i = 0; i < view->member_count; i++) {
+        uint32_t place = place_in(station, &view->members[i]);
+        remembering |= view->members[i].incarnation == station->keepers.incarnations[place] ? set_of(place) : 0;
+    }
+    return station->keepers.doubts_gaps && station->circle != 0 &&
+           set_is_majority(~remembering, station->electorate.voters);
+}
+
+uint32_t keepers_doubt(const struct lockstep_station *station, struct group *group)
+{
+    uint32_t suspects = absent_stations(station) & (group->guarded ? UINT32_MAX : with_state(group));
+    if (suspects == 0)
+        return 0;
+    group->keepers |= with_state(group) & ~group->leavers;
+    return with_state(group);
 }
 
 static void adopt_heard(const struct keepers *self, struct group *group)
@@ -73,6 +115,8 @@ void keepers_settle(struct lockstep_station *station, struct group *group, bool 
     struct keepers *self = &station->keepers;
     if (merged)
         adopt_heard(self, group);
+    if (merged && self->has_gap && group->guarded)
+        group->keepers |= absent_stations(station);
     if (group->holders != 0)
         group->keepers = 0;
     if (station->epoch != 0)

@@ -133,8 +133,8 @@ static uint32_t durable_in(const struct group *group)
 /* Forgets what came from outside the circle. Transfers end, so that the claims which follow stay true until the merge.
  *
  * Stations store nothing. So if those with the own past are a minority, a majority may have gone on without them, and
- * forgotten it in a crash. What is in memory is then the best there is; but what is on disk is rebuilt. */
-static void begin_epoch(struct lockstep_station *station, uint32_t same_past)
+ * forgotten it in a crash. What is on disk is then rebuilt, and so is a state in memory that has absent keepers. */
+static void begin_epoch(struct lockstep_station *station, uint32_t same_past, bool suspects_gap)
 {
     bool maybe_bypassed = !station->partitionable && !station_breaks(station, STATION_MINORITY_TRUSTED) &&
                           !set_is_majority(same_past, station->electorate.voters);
@@ -149,13 +149,14 @@ static void begin_epoch(struct lockstep_station *station, uint32_t same_past)
             buffer_free(&station->peers[place].pieces);
     for (uint32_t i = 0; i < station->table.count; i++) {
         struct group *group = station->table.groups[i];
-        group->wanted &= station->circle & ~(maybe_bypassed ? durable_in(group) : 0);
+        uint32_t doubted = maybe_bypassed && suspects_gap ? keepers_doubt(station, group) : 0;
+        group->wanted &= station->circle & ~doubted & ~(maybe_bypassed ? durable_in(group) : 0);
         group->transfer.donor = 0;
         group->heard = (struct word_kept){0};
         if (group->own == NULL)
             continue;
         transfer_end(group->own);
-        if (station->circle == 0 || (maybe_bypassed && group->own->durable))
+        if (station->circle == 0 || (doubted & station->self) != 0 || (maybe_bypassed && group->own->durable))
             membership_left_out(group->own);
     }
 }
@@ -167,7 +168,7 @@ static void announce(struct lockstep_station *station)
             membership_announce(station->table.groups[i]->own);
     keepers_announce(station);
     struct word_told told = {station->epoch, station->circle, station->tag, station->leads};
-    uint8_t known[9] = {0};
+    uint8_t known[10] = {0};
     store_u64(known, station->keepers.known);
     station_say_with(station, WORD_TOLD, span_of(NULL, 0), &told, span_of(known, sizeof known));
 }
@@ -203,7 +204,7 @@ void roll_view(struct lockstep_station *station, const struct effect_view *view)
     uint32_t same_past = regroup(station, view);
     bool mixed = same_past != station->present;
     if (mixed)
-        begin_epoch(station, same_past);
+        begin_epoch(station, same_past, keepers_suspect_gap(station, view));
     enum occasion occasion = station->epoch == 0                        ? OCCASION_PLAIN
                              : (station->present & ~station->told) != 0 ? OCCASION_APART
                                                                         : OCCASION_MERGED;
@@ -215,7 +216,7 @@ void roll_view(struct lockstep_station *station, const struct effect_view *view)
     bool primary = station->primary;
     station->primary = station->majority && (occasion != OCCASION_APART || (station->primary && station->leads));
 
-    keepers_view(station, occasion == OCCASION_MERGED);
+    keepers_view(station, view, occasion == OCCASION_MERGED);
     struct table *table = &station->table;
     struct upheaval upheaval = {mixed || occasion == OCCASION_MERGED || station->present != present,
                                 station->electorate.listed != listed};
@@ -244,6 +245,7 @@ static void hear_told(struct lockstep_station *station, uint32_t place, const st
     station->peers[place].knows_keepers = word->data.size >= 8;
     station->peers[place].known = word->data.size >= 8 ? load_u64(word->data.data) : 0;
     station->peers[place].takes_large = word->data.size > 8;
+    station->peers[place].doubts_gaps = word->data.size > 9;
     station->told |= set_of(place);
     /* One asks for the view. Should that one fail, a view comes anyway. */
     if ((station->present & ~station->told) == 0 && set_of(set_first(station->present)) == station->self)

@@ -146,12 +146,15 @@ struct peer {
     bool knows_keepers;   /* its TOLD had data, */
     uint64_t known;       /* which is this */
     bool takes_large;     /* and more than that: see station_multicast_large */
+    bool doubts_gaps;     /* and still more: see keepers_doubt */
     struct buffer pieces; /* of its large message, so far */
 };
 
 /* What keepers.c has beside the table. Of the sets, only `ended` and `said` differ between stations. */
 struct keepers {
     bool used;            /* in the last merge all stations knew of keepers */
+    bool doubts_gaps;     /* and that a station which has restarted has forgotten them */
+    bool has_gap;         /* too few of them remembered anything, so a view may be unknown to all */
     uint64_t known;       /* the last heavy view in which the own table was complete */
     uint64_t best_known;  /* the highest of all stations in the last merge */
     uint32_t absent;      /* keepers of any group that are not present; it may name more */
@@ -160,6 +163,7 @@ struct keepers {
     uint32_t said;        /* those of which this station has said ENDED in this view */
     uint32_t ended_heard; /* those of which anybody has */
     int64_t probe_ns;
+    uint64_t incarnations[LOCKSTEP_STATIONS_MAX]; /* of those in the last merge, by place; 0 for the others */
 };
 
 /* The FUSE groups that a station is in. */
@@ -315,9 +319,13 @@ bool roll_hear(struct lockstep_station *station, uint32_t place, const struct wo
 /* ---- keepers.c ---- */
 
 /* A heavy view has come, and no group is settled yet. `merged`: it ends an epoch. */
-void keepers_view(struct lockstep_station *station, bool merged);
+void keepers_view(struct lockstep_station *station, const struct effect_view *view, bool merged);
 /* Before a group's members and holders are settled, and after. */
 void keepers_note(const struct lockstep_station *station, struct group *group);
+/* Could stations that are absent or have restarted have had a view of which nobody here knows? */
+bool keepers_suspect_gap(const struct lockstep_station *station, const struct effect_view *view);
+/* If so, this returns the members whose state counts only as a claim, since an absent station may have a later one. */
+uint32_t keepers_doubt(const struct lockstep_station *station, struct group *group);
 void keepers_settle(struct lockstep_station *station, struct group *group, bool merged);
 /* Says KEPT for the groups of which the others must know. */
 void keepers_announce(struct lockstep_station *station);

@@ -364,6 +364,52 @@ static void a_group_with_safe_messages_waits_for_a_silent_member_that_has_its_st
     expect_told(2, "?1; +2; ");
 }
 
+/* While station 2 is paused, station 1 delivers a safe message and falls silent. Then station 3 restarts, so that
+ * nobody in the next view knows of that. */
+static struct lockstep_station *bypass_second(bool first_joins_late)
+{
+    begin((struct station_options){0}, 0);
+    struct lockstep_station *first = station_of(1), *second = station_of(2);
+    join(2, NULL);
+    join(first_joins_late ? 3 : 1, NULL);
+    trio_run(&trio, 500);
+    if (first_joins_late)
+        assert_int_equal(lockstep_group_multicast(members[2].group, LOCKSTEP_AGREED, LOCKSTEP_SAFE, bytes, 1), 0);
+    trio_run(&trio, 500);
+    crash(2);
+    if (first_joins_late)
+        join(1, NULL);
+    trio_run(&trio, 500);
+    assert_int_equal(lockstep_group_multicast(members[1].group, LOCKSTEP_AGREED, LOCKSTEP_SAFE, bytes, 100), 0);
+    trio_run(&trio, 100);
+    assert_int_equal(members[1].messages, 1);
+    trio.seats[0].station = NULL;
+    crash(3);
+    members[2].told[0] = '\0';
+    trio.seats[1].station = second;
+    trio_start(&trio, 3);
+    trio_run(&trio, 3000);
+    expect_told(2, "?1; ");
+    return first;
+}
+
+static void a_safe_message_outlasts_a_restart_during_a_partition(void **unused)
+{
+    (void)unused;
+    for (int joins_late = 0; joins_late < 2; joins_late++) {
+        trio.seats[0].station = bypass_second(joins_late);
+        uint32_t crc = members[1].crc;
+        trio_run(&trio, 3000);
+        assert_true(members[1].crc == crc && members[2].crc == crc);
+    }
+    bypass_second(false);
+    station_peer_ended(station_of(3), 1);
+    trio_run(&trio, 500);
+    assert_int_equal(cast(2, 1), LOCKSTEP_OK);
+    trio_run(&trio, 100);
+    assert_int_equal(members[2].messages, 1);
+}
+
 /* Skeen 1985: the last process to fail has the most recent state, and the others cannot tell without it. */
 static void after_all_were_down_the_last_to_fail_is_awaited(void **unused)
 {
@@ -635,6 +681,7 @@ int main(void)
         cmocka_unit_test(a_far_member_waits_for_full_queues_only_once),
         cmocka_unit_test(a_restore_that_lasts_slows_the_senders_only_when_the_backlog_is_full),
         cmocka_unit_test(a_group_with_safe_messages_waits_for_a_silent_member_that_has_its_state),
+        cmocka_unit_test(a_safe_message_outlasts_a_restart_during_a_partition),
         cmocka_unit_test(after_all_were_down_the_last_to_fail_is_awaited),
         cmocka_unit_test(fuse_groups_cost_no_message_and_have_a_limit),
         cmocka_unit_test(a_coordinator_needs_a_directory),
