@@ -4,6 +4,7 @@
 #include "service/kv/kv_bound.h"
 #include "contract/level.h"
 #include "service/kv/kv_meter.h"
+#include "service/kv/kv_row.h"
 #include "service/kv/listen/kv_listen.h"
 
 enum { SUBSCRIPTION_HEAD_SIZE = 13, SUBSCRIPTION_ROOM = 64 /* in the heap, beside the name */ };
@@ -131,22 +132,48 @@ void kv_listen_left(struct kv *kv, const struct asker_id *asker)
     }
 }
 
+/* What subscriptions have taken beyond the grant since one last found room. That is counted from LEVEL_CHANNEL_ROUTES
+ * on, in a row of its own. Below it, all subscriptions count. */
+static const char AHEAD[] = "subscribed ahead";
+
+static bool counts_ahead(const struct kv *kv)
+{
+    return kv->level == 0 || kv->level >= LEVEL_CHANNEL_ROUTES;
+}
+
+static uint64_t bytes_ahead(struct kv *kv)
+{
+    enum { COPIES = 2 }; /* a name is also in the row of topics */
+    struct span value;
+    if (counts_ahead(kv))
+        return kv_row_get(kv, AHEAD, (struct item_key){0}, &value) ? load_u64(value.data) : 0;
+    struct kv_value subscriptions = kv_value_own(kv, "subscriptions");
+    return COPIES * items_bytes(&subscriptions.items);
+}
+
 /* A write waits until the nodes have granted more memory. A subscription cannot, since a later PUBLISH would overtake
- * it. So it asks for more and goes on, unless the nodes have just refused, or all subscriptions together would take
+ * it. So it asks for more and goes on, unless the nodes have just refused, or those that have gone ahead would take
  * more than a small part of the share. */
 static void go_ahead_of_grant(struct kv_call *call, uint64_t bytes)
 {
-    enum { PARTS = 32, BYTES_MAX = 8 << 20, COPIES = 2 /* a name is also in the row of topics */ };
+    enum { PARTS = 32, BYTES_MAX = 8 << 20 };
     struct kv *kv = call->kv;
-    if ((kv->level != 0 && kv->level < LEVEL_SUBSCRIPTIONS_GROW) || kv_meter_has_room(kv, bytes))
+    if (kv->level != 0 && kv->level < LEVEL_SUBSCRIPTIONS_GROW)
         return;
-    struct kv_value subscriptions = kv_value_own(kv, "subscriptions");
-    uint64_t taken = COPIES * items_bytes(&subscriptions.items);
-    kv_value_done(&subscriptions, NULL);
+    if (kv_meter_has_room(kv, bytes)) {
+        if (counts_ahead(kv))
+            (void)kv_row_remove(kv, AHEAD, (struct item_key){0});
+        return;
+    }
+    uint64_t taken = bytes_ahead(kv) + bytes;
     /* A transaction may be undone, so it leaves no want. */
-    if (kv_bound_may_grow(kv, kv->bytes + bytes, call->nested) &&
-        taken + bytes <= smaller(kv->memory.share / PARTS, BYTES_MAX))
-        kv->meter.bytes_max = larger(kv->meter.bytes_max, kv->bytes + bytes);
+    if (!kv_bound_may_grow(kv, kv->bytes + bytes, call->nested) || taken > smaller(kv->memory.share / PARTS, BYTES_MAX))
+        return;
+    uint8_t value[sizeof taken];
+    store_u64(value, taken);
+    if (counts_ahead(kv))
+        kv_row_put(kv, AHEAD, (struct item_key){0}, span_of(value, sizeof value));
+    kv->meter.bytes_max = larger(kv->meter.bytes_max, kv->bytes + bytes);
 }
 
 static bool has_room(struct kv_call *call)
