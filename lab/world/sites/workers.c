@@ -155,7 +155,7 @@ static void put(struct line *line, struct worker *worker, int job)
         line_say(line, "ONCE j%d QUEUE.PUT #q %d PRIORITY %d DELAY %d ATTEMPTS 2\n", job, job, job % 3, job % 4 * 100);
 }
 
-/* ROUTE.SET returns before its route has subscribed, and what is published until then does not reach the route. */
+/* What is published before the route has subscribed does not reach it. */
 static bool sees_subscriber(const struct node *node)
 {
     const struct directory_group *group = directory_find(node_directory(node), span_string(BROKER_GROUP));

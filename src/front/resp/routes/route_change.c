@@ -2,7 +2,7 @@
  *
  * The route may run at another node, so this one asks the broker until the route's session has its subscription, or has
  * lost it. Otherwise a ROUTE.SET could take the session of a deleted route, which is about to end, for its own. The
- * rule has changed by then, so the reply is the same if the broker does not tell in time, or is below LEVEL_FLEETS. */
+ * rule has changed by then. A broker below LEVEL_FLEETS cannot tell, and is not waited for. */
 #include "access/broker_link.h"
 #include "base/time.h"
 #include "front/resp/core/front_errand.h"
@@ -24,6 +24,15 @@ static enum front_outcome reply(struct front_call *call)
 {
     connection_answer_new(call->connection, span_string(deletes(call) ? ":1\r\n" : "+OK\r\n"));
     return FRONT_DONE;
+}
+
+static enum front_outcome give_up(struct front_call *call)
+{
+    if (deletes(call))
+        return reply(call);
+    return front_refuse_with(call, span_string("-INDETERMINATE the route is stored, but has not subscribed at the MQTT "
+                                               "broker yet, and misses what is published until then; send the command "
+                                               "again until it returns OK, or see lockstep doctor\r\n"));
 }
 
 /* `session` is the reply to MQTT.SESSION. */
@@ -61,13 +70,13 @@ static enum front_outcome look(struct front_call *call)
     const struct directory_group *broker = directory_find(node_directory(front->node), span_string(BROKER_GROUP));
     int64_t left_ns = connection->errand->until_ns - front_clock_ns(front, front->now_ns);
     if (left_ns <= 0 || (broker != NULL ? strcmp(broker->service, BROKER_SERVICE) != 0 : deletes(call)))
-        return reply(call);
+        return give_up(call);
     if (broker == NULL || !node_visit_group(front->node, broker->number))
         return look_later(call);
     struct buffer *client = &connection->errand->kept, *command = &connection->errand->command;
     buffer_clear(command);
     if (client->size == 0 || !access_compose(command, BROKER_OP_SESSION, (struct span[]){buffer_span(client)}, 1))
-        return reply(call);
+        return give_up(call);
     if (connection->errand->patience_ns > left_ns)
         connection->errand->patience_ns = left_ns;
     connection->errand->parts[0].group = broker->number;

@@ -207,7 +207,8 @@ static void routes_do_not_keep_another_group_of_the_brokers_name(void **state)
 {
     (void)state;
     struct connection *client = found();
-    ask(client, "GROUP.CREATE mqtt PROTOCOL raft PREFIX m:;ROUTE.SET in FROM MQTT t TO STREAM s", "+OK +OK");
+    ask(client, "GROUP.CREATE mqtt PROTOCOL raft PREFIX m:;ROUTE.SET in FROM MQTT t TO STREAM s",
+        "+OK -INDETERMINATE the route is stored*");
     pass(2000);
     ask(client, "GROUP.DROP mqtt", "+OK");
 }
@@ -268,10 +269,11 @@ static void a_route_is_set_although_the_broker_is_down(void **state)
     bench->lose = is_of_broker;
     send_to(client, "ROUTE.SET in FROM MQTT t TO STREAM s;ROUTE.SET in FROM MQTT # TO MQTT t");
     pass(3 * node_request_timeout_ns(node_at(1)) / NS_PER_MS);
-    hears(client, "+OK -ERR this route would close a cycle*");
+    hears(client, "-INDETERMINATE the route is stored* -ERR this route would close a cycle*");
     bench->lose = NULL;
     pass(5000);
     assert_int_equal(broker_now().subscriptions, 1);
+    ask(client, "ROUTE.SET in FROM MQTT t TO STREAM s", "+OK");
 }
 
 int main(void)
