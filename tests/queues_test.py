@@ -125,6 +125,19 @@ def routes_convert_and_keep_what_fails(port):
     assert any(queue[:2] == [2, "route:relay"] for queue in client("QUEUE.LIST"))
 
 
+def scripts_of_all_shards_feed_a_route_from_a_channel(port):
+    """The inbox refuses the messages at first, so only those arrive that the cluster has kept."""
+    client = Client(port)
+    assert client("SET route:tally text", "ROUTE.SET tally FROM CHANNEL tally TO STREAM tally") == ["OK", "OK"]
+    script = "redis.call('INCR',KEYS[1])redis.call('PUBLISH','tally',ARGV[1])return(1)"
+    assert client(*(f"EVAL {script} 1 published:{number} {number}" for number in range(20))) == [1] * 20
+    assert client(*(f"GET published:{number}" for number in range(20))) == ["1"] * 20
+    client("DEL route:tally")
+    until("all have arrived", lambda: client("XLEN tally") == 20)
+    assert [fields[1] for _, fields in client("XRANGE tally - +")] == [str(number) for number in range(20)]
+    assert client("ROUTE.DEL tally") == 1
+
+
 def a_message_waits_for_a_missing_function(port):
     client = Client(port)
     client("QUEUE.PUT early patient ATTEMPTS 0", "QUEUE.PUT early hasty ATTEMPTS 1")
@@ -449,6 +462,7 @@ def main():
         a_late_receipt_undoes_every_kind_of_transaction(cluster.ports[0])
         a_producer_may_only_put(cluster.ports[0])
         routes_convert_and_keep_what_fails(cluster.ports[1])
+        scripts_of_all_shards_feed_a_route_from_a_channel(cluster.ports[1])
         a_message_waits_for_a_missing_function(cluster.ports[1])
         a_function_that_loops_costs_other_messages_no_attempt(cluster.nodes[1])
         a_long_queue_stays_in_its_shard(cluster.ports[0])

@@ -468,7 +468,7 @@ static void count_busy(struct kv_call *call)
 static void turn_away(struct kv_call *call, const struct command *command)
 {
     struct kv *kv = call->kv;
-    bool again = kv_meter_turned_away(kv) && may_be_deferred(command);
+    bool again = kv_meter_turned_away(kv) && (may_be_deferred(command) || command->op == OP_PUBLISH);
     if (again && kv->meter.end == METER_LACKS_TIME)
         kv->tx.hindrance = (struct tx_hindrance){.kind = HINDERED_TIME};
     else if (again && kv_bound_may_grow(kv, kv->meter.needed_bytes, call->read))

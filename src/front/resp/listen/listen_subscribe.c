@@ -45,12 +45,13 @@ static struct span message_of(struct front *front, const struct command *notice,
     return buffer_span(push);
 }
 
-/* Nobody can forge an event of Sentinel by publishing it. */
+/* Nobody can forge an event of Sentinel by publishing it. A route reads a message from the spool if its notice has a
+ * third argument (service/kv/route/kv_spool.h). */
 static void tell(struct connection *subscriber, const struct command *notice, struct span message)
 {
     bool is_left = notice->flags == TOPIC_CHANNEL &&
                    cluster_leaves_event(subscriber, notice_argument(notice, 0), notice_argument(notice, 1));
-    if (!is_left && !listener_is_local(subscriber))
+    if (!is_left && !listener_is_local(subscriber) && !(subscriber->of_route && notice->argc > 2))
         listener_push(subscriber, message);
 }
 

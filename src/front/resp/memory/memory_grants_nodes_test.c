@@ -647,6 +647,34 @@ static void subscriptions_do_not_go_far_ahead_of_the_grant(void **state)
     assert_true(connection_output(client).size > sizeof command); /* the first has asked for more memory */
 }
 
+static void earlier_subscriptions_keep_none_from_going_ahead_of_the_grant(void **state)
+{
+    (void)state;
+    char command[20000];
+    struct connection *client = create_group_without_memory(), *listener = connect_to(2), *late = connect_to(2);
+    ask(client, "SETRANGE k 500000 x", ":500001");
+    for (int i = 0; i < 3; i++) {
+        snprintf(command, sizeof command, "SUBSCRIBE %019000d", i);
+        send_to(listener, command);
+        pass(100);
+    }
+    assert_true(connection_output(listener).size > 3 * 19000);
+    lower_default_below_its_data();
+    ask(late, "SUBSCRIBE c", "* c :1");
+}
+
+static void a_message_for_a_route_waits_for_the_grant(void **state)
+{
+    (void)state;
+    struct connection *client = create_group_without_memory();
+    ask(client, "SETRANGE k 500000 x;ROUTE.SET r FROM CHANNEL c TO STREAM s", ":500001 +OK");
+    pass(500);
+    lower_default_below_its_data();
+    ask(client, "PUBLISH c one;PUBLISH c two", ":1 :1");
+    pass(1000);
+    ask(client, "XLEN s;XRANGE s - +", ":2 * one * two");
+}
+
 static void a_transaction_with_such_a_subscription_succeeds_when_it_is_sent_again(void **state)
 {
     (void)state;
@@ -695,6 +723,8 @@ int main(void)
         cmocka_unit_test_teardown(a_slow_checkpoint_gives_up_deleted_data_that_another_group_needs, tear_down),
         cmocka_unit_test_teardown(a_grant_below_the_data_refuses_no_subscription, tear_down),
         cmocka_unit_test_teardown(subscriptions_do_not_go_far_ahead_of_the_grant, tear_down),
+        cmocka_unit_test_teardown(earlier_subscriptions_keep_none_from_going_ahead_of_the_grant, tear_down),
+        cmocka_unit_test_teardown(a_message_for_a_route_waits_for_the_grant, tear_down),
         cmocka_unit_test_teardown(a_transaction_with_such_a_subscription_succeeds_when_it_is_sent_again, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

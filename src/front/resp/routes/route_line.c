@@ -91,6 +91,20 @@ bool route_error_is(struct span error, const char *word)
     return error.size > size + 1 && memcmp(error.data + 1, word, size) == 0 && error.data[size + 1] == ' ';
 }
 
+bool route_error_serial(struct span error, uint64_t *out)
+{
+    const struct span word = span_string("-SERIAL ");
+    if (error.size <= word.size || memcmp(error.data, word.data, word.size) != 0)
+        return false;
+    struct span rest = span_from(error, word.size);
+    const uint8_t *end = memchr(rest.data, ' ', rest.size);
+    int64_t serial;
+    if (end == NULL || !number_parse_i64(span_of(rest.data, (size_t)(end - rest.data)), &serial))
+        return false;
+    *out = (uint64_t)serial;
+    return true;
+}
+
 struct span route_error_text(struct span error)
 {
     return span_of(error.data + 1, error.size - strlen("-\r\n"));

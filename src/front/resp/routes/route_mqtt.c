@@ -13,7 +13,6 @@
  * an offset for the session, since other sessions get the same numbers. A recovery raises the numbers above the serials
  * of all inboxes (node/backup/former.c), and they also rise if the broker's group is dropped and created again. */
 #include "base/hash.h"
-#include "base/number.h"
 #include "front/resp/routes/route_broker.h"
 #include "front/resp/routes/route_runner.h"
 #include "front/resp/routes/routes_state.h"
@@ -215,15 +214,8 @@ static void put_arrivals(struct route_runner *runner)
 /* False: that is another error than the one with which the inbox tells its serial. */
 static bool hear_serial(struct route_subscriber *subscriber, struct span error)
 {
-    const struct span word = span_string("-SERIAL ");
-    if (error.size <= word.size || memcmp(error.data, word.data, word.size) != 0)
+    if (!route_error_serial(error, &subscriber->last_serial))
         return false;
-    struct span rest = span_from(error, word.size);
-    const uint8_t *end = memchr(rest.data, ' ', rest.size);
-    int64_t serial;
-    if (end == NULL || !number_parse_i64(span_of(rest.data, (size_t)(end - rest.data)), &serial))
-        return false;
-    subscriber->last_serial = (uint64_t)serial;
     subscriber->serial = SERIAL_TOLD;
     subscriber->fed = 0;
     return true;

@@ -38,6 +38,8 @@ bool route_line_hear(struct route_line *line, struct buffer *out);
 bool route_is_error(struct span reply);
 bool route_error_is(struct span error, const char *word);
 struct span route_error_text(struct span error);
+/* False: that is another error than the one with which a queue tells its last serial. */
+bool route_error_serial(struct span error, uint64_t *out);
 
 /* --- a route --- */
 
@@ -73,6 +75,15 @@ struct route_subscriber {
     /* Once the inbox has told another serial, the broker is asked whether the session is still this one's. */
     enum { SERIAL_EXPECTED, SERIAL_TOLD, SERIAL_ASKED, SERIAL_CONFIRMED } serial;
     bool has_failed;
+};
+
+/* How far a route from a channel has come in the spool. */
+struct route_spool {
+    uint64_t last_serial;         /* that the inbox is believed to have */
+    uint64_t sent_serial;         /* that it has after the transaction which is under way; 0: there is none */
+    uint32_t replies;             /* to that transaction */
+    bool is_behind;               /* it could not take all messages */
+    int64_t again_ns, removes_ns; /* the earliest times of the next transaction, and of the next removal */
 };
 
 struct entry_id {
@@ -140,6 +151,7 @@ struct route_runner {
     struct route_line listener, feeder; /* the feeder is open while the source is */
     int64_t listens_again_ns;           /* 0: it need not wait */
     struct route_subscriber subscriber;
+    struct route_spool spool;
     struct route_publisher publisher;
     struct route_progress progress;
     struct route_trouble trouble;
@@ -183,6 +195,13 @@ struct route_kind_of_end {
     bool takes_fields; /* a value may be an array of names and values */
 };
 extern const struct route_kind_of_end route_ends[ROUTE_KIND_COUNT];
+
+/* --- route_channel.c --- */
+
+bool route_channel_listen(struct route_runner *runner);
+bool route_channel_feed(struct route_runner *runner);
+/* INT64_MAX for other routes. */
+int64_t route_channel_next_ns(const struct route_runner *runner);
 
 /* --- route_mqtt.c --- */
 

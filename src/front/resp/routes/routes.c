@@ -244,7 +244,8 @@ int64_t routes_next_ns(const struct front *front)
         if (route_line_has_news(&runner->pump) || route_line_has_news(&runner->feeder) ||
             route_line_has_news(&runner->publisher.line) || route_line_has_ended(&runner->listener))
             return front->now_ns;
-        const int64_t times[] = {runner->rests_until_ns, runner->listens_again_ns, runner->publisher.again_ns};
+        const int64_t times[] = {runner->rests_until_ns, runner->listens_again_ns, runner->publisher.again_ns,
+                                 route_channel_next_ns(runner)};
         for (size_t i = 0; i < sizeof times / sizeof *times; i++)
             next_ns = times[i] != 0 && times[i] < next_ns ? times[i] : next_ns;
     }

@@ -10,6 +10,7 @@
  *     route_line.c    a connection that has no socket
  *     route_pump.c    from a queue to the target: take, convert, then put and acknowledge in one transaction
  *     route_ends.c    what differs between the kinds of source and target
+ *     route_channel.c a channel as a source
  *     route_mqtt.c    the link to the MQTT broker, and MQTT as a source
  *     route_outbox.c  MQTT as a target
  *     route_drain.c   what routes may still write when the data is over maxmemory

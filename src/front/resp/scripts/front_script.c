@@ -2,7 +2,9 @@
  * along, also inside a command that wraps it. */
 #include "front/resp/core/front_wrapper.h"
 #include "front/resp/routes/routes.h"
+#include "node/node_topics.h"
 #include "service/directory/directory_borders.h"
+#include "service/kv/route/kv_spool.h"
 
 /* A script that declares keys runs in the group of one of them, and `default` knows its own borders. */
 static struct span borders_of(const struct front_call *call, uint8_t out[BORDERS_SIZE_MAX])
@@ -26,8 +28,11 @@ static struct span borders_of(const struct front_call *call, uint8_t out[BORDERS
 
 static bool script_encode(struct buffer *out, const struct front_call *call)
 {
-    uint8_t bytes[BORDERS_SIZE_MAX];
+    const struct node *node = call->front->node;
+    uint8_t bytes[BORDERS_SIZE_MAX + SPOOL_BORDERS_SIZE_MAX];
     struct span borders = borders_of(call, bytes);
+    if (directory_is_sharded(node_directory(node)))
+        borders.size += kv_spool_borders(node_topics(call->front->node), bytes + borders.size);
     size_t rights_size = rights_carried_size(call);
     uint64_t size = front_encoded_size(&call->words, 1) + (borders.size > 0 ? ARGUMENT_HEADER_SIZE + borders.size : 0) +
                     rights_size;

@@ -1,6 +1,7 @@
 /* PUBLISH, SPUBLISH and PUBSUB (kv_listen.h). */
 #include "service/kv/kv_glob.h"
 #include "service/kv/listen/kv_listen.h"
+#include "service/kv/route/kv_spool.h"
 #include "service/topic/kv_topics.h"
 
 /* Matching may take the product of the sizes, on every member. */
@@ -32,8 +33,10 @@ bool kv_listen_count(struct kv *kv, struct span channel, uint64_t *out)
 
 static void publish(struct kv_call *call, enum topic_kind kind, struct span channel, uint64_t count)
 {
-    if ((call->kv->telling.wanted & WANTS_MESSAGES) != 0)
-        kv_notice(call->kv, NOTICE_MESSAGE, kind, channel, kv_call_next(call));
+    struct span message = kv_call_next(call);
+    if (kind == TOPIC_CHANNEL && !kv_spool_admits(call, channel, message))
+        return;
+    kv_spool_publish(call->kv, kind, channel, message);
     /* A shard has only the subscriptions that `default` had at the first split. */
     kv_call_count(call, call->kv->shard.has_range && call->kv->shard.group != 0 ? 0 : (int64_t)count);
 }

@@ -5,6 +5,7 @@
 #include "proto/mqtt/mqtt_packet.h"
 #include "service/kv/kv_row.h"
 #include "service/kv/queue/kv_queue.h"
+#include "service/kv/route/kv_spool.h"
 #include "service/kv/stream/kv_stream_call.h"
 #include "service/topic/kv_topics.h"
 
@@ -218,12 +219,16 @@ void kv_route_set(struct kv_call *call)
     if (kv_call_failed(call, read_route(call, &route)) || kv_call_failed(call, objection_to(call->kv, &route)))
         return;
     kv_row_put(call->kv, ROUTES, (struct item_key){.tail = route.name}, record_of(&route, record));
+    if (route.source.kind != ROUTE_CHANNEL)
+        kv_spool_remove(call->kv, route.name, UINT64_MAX);
     kv_call_ok(call);
 }
 
 void kv_route_del(struct kv_call *call)
 {
-    kv_call_count(call, kv_row_remove(call->kv, ROUTES, (struct item_key){.tail = kv_call_next(call)}));
+    struct span name = kv_call_next(call);
+    kv_spool_remove(call->kv, name, UINT64_MAX);
+    kv_call_count(call, kv_row_remove(call->kv, ROUTES, (struct item_key){.tail = name}));
 }
 
 void kv_route_list(struct kv_call *call)

@@ -2,6 +2,7 @@
 #include "service/kv/route/kv_route.h"
 
 #include "service/directory/directory.h"
+#include "service/kv/route/kv_spool.h"
 #include "service/kv/script/script_test.h"
 
 #define expect_error(test, line, part) assert_non_null(strstr(kv_test_run(test, line), part))
@@ -186,6 +187,46 @@ static void test_a_value_that_would_be_changed_is_refused(void **state)
     kv_test_free(t);
 }
 
+static bool has_spooled(const struct kv_test *t)
+{
+    return kv_spool_after(t->kv, span_string("r"), 0, &(struct spooled){0});
+}
+
+static void test_the_spool_begins_with_its_level_and_ends_with_its_route(void **state)
+{
+    (void)state;
+    struct kv_test *t = kv_test_start();
+    t->level = LEVEL_CHANNEL_ROUTES - 1;
+    expect(t, "ROUTE.SET r FROM CHANNEL c TO STREAM s", "+OK|");
+    expect(t, "PUBLISH c m", ":0|");
+    assert_false(has_spooled(t));
+    t->level = LEVEL_CHANNEL_ROUTES;
+    expect(t, "PUBLISH c m", ":0|");
+    expect(t, "ROUTE.SET r FROM CHANNEL c TO STREAM other", "+OK|");
+    assert_true(has_spooled(t));
+    expect(t, "ROUTE.DEL r", ":1|");
+    assert_false(has_spooled(t));
+    kv_test_free(t);
+}
+
+static void test_a_full_spool_refuses_messages_with_their_scripts(void **state)
+{
+    (void)state;
+    static char line[700000];
+    struct kv_test *t = kv_test_new((size_t)1 << 30, 8 << 20);
+    snprintf(line, sizeof line, "PUBLISH c %0600000d", 0);
+    expect(t, "ROUTE.SET r FROM CHANNEL c TO STREAM s", "+OK|");
+    expect(t, line, ":0|");
+    expect(t, line, ":0|");
+    expect_error(t, "PUBLISH c m", "-OOM nothing was published");
+    expect_error(t, "EVAL redis.call('SET','k','v')redis.pcall('PUBLISH','c','m') 0", "-OOM nothing was published");
+    expect(t, "EXISTS k", ":0|");
+    expect(t, "PUBLISH other m", ":0|");
+    kv_spool_remove(t->kv, span_string("r"), UINT64_MAX);
+    expect(t, "PUBLISH c m", ":0|");
+    kv_test_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -196,6 +237,8 @@ int main(void)
         cmocka_unit_test(test_no_cycle_passes_a_channel),
         cmocka_unit_test(test_an_outbox_takes_no_entry_that_its_route_could_not_read),
         cmocka_unit_test(test_nor_does_such_an_entry_come_with_a_whole_stream),
+        cmocka_unit_test(test_the_spool_begins_with_its_level_and_ends_with_its_route),
+        cmocka_unit_test(test_a_full_spool_refuses_messages_with_their_scripts),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

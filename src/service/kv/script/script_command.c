@@ -4,6 +4,7 @@
 #include "service/kv/kv_answer.h"
 #include "service/kv/kv_meter.h"
 #include "service/kv/kv_rules.h"
+#include "service/kv/route/kv_spool.h"
 #include "service/kv/script/script.h"
 #include "service/kv/tx/tx.h"
 #include "service/kv/tx/tx_driven.h"
@@ -176,6 +177,8 @@ static const char *check_keys(struct script *script, const struct command_spec *
         return NULL;
     if (((spec->key_flags & KEYS_OF_ALL_GROUPS) != 0 || (spec->parent == OP_PUBSUB && shard->group != 0)) &&
         driven_may_take_script(script->call))
+        script_stop(SCRIPT_STRAYED);
+    if (kv_spool_is_needed(script->call->kv, script->borders, command) && driven_may_take_script(script->call))
         script_stop(SCRIPT_STRAYED);
     if ((spec->key_flags & KEYS_OF_ALL_GROUPS) != 0)
         return shard->has_range ? "CROSSGROUP a script runs in one shard, so it cannot call a command over a whole "

@@ -5,6 +5,7 @@
  * first change of a key in an epoch saves the draft before it; a child's abort goes back to those, and its commit is
  * nothing at all. */
 #include "base/panic.h"
+#include "service/kv/route/kv_spool.h"
 #include "service/kv/tx/tx_loan.h"
 
 static const char DRAFTS[] = "tx drafts", SAVED[] = "tx saved", MESSAGES[] = "tx messages";
@@ -187,11 +188,11 @@ void draft_install(struct kv *kv, uint32_t db, struct span key, const struct ent
 
 static void tell(struct kv *kv, struct span notices)
 {
-    for (struct command notice; (kv->telling.wanted & WANTS_MESSAGES) != 0 && command_next(&notices, &notice);) {
+    for (struct command notice; command_next(&notices, &notice);) {
         struct span channel = {0}, message = {0};
         (void)argument_next(&notice.arguments, &channel);
         (void)argument_next(&notice.arguments, &message);
-        kv_notice(kv, NOTICE_MESSAGE, notice.flags, channel, message);
+        kv_spool_publish(kv, (enum topic_kind)notice.flags, channel, message);
     }
 }
 
