@@ -113,7 +113,7 @@ def kills_and_power_cuts_do_not_count(cluster, kernel):
         kernel.boot()
 
     victim = kill_in_entry(cluster, "unlucky", lambda: None, lambda: None, cut_power, cut_power, lambda: None)
-    status, said = recover(cluster, f"{cluster.folder}/killed", "--skip", survivors=[victim])
+    status, said = recover(cluster, f"{cluster.folder}/killed", "--skip", "--latest", survivors=[victim])
     assert status == 1 and re.search(r"\(set unlucky\).*--skip-entry default:\d+ leaves it out", said), said
     victim.start()
     cluster.wait_whole("after the kills")
@@ -122,7 +122,7 @@ def kills_and_power_cuts_do_not_count(cluster, kernel):
 
 def kills_for_lack_of_memory_count(cluster, kernel):
     victim = kill_in_entry(cluster, "greedy", kernel.count_oom_kill, kernel.count_oom_kill)
-    status, said = recover(cluster, f"{cluster.folder}/starved", "--skip", survivors=[victim])
+    status, said = recover(cluster, f"{cluster.folder}/starved", "--skip", "--latest", survivors=[victim])
     assert status == 0 and re.search(r"has crashed twice in entry \S+ \(set greedy\)", said), said
     victim.start()
     assert victim.process.wait(60) == 1, victim.last_words()

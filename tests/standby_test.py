@@ -266,7 +266,7 @@ def check_promotion(cluster, survivor):
 
     # The way back, as the manual has it.
     os.rename(first.data, first.data + ".old")
-    status, text = recover(first.data + ".old", saved, "--empty", "b")
+    status, text = recover(first.data + ".old", saved, "--empty", "b", "--latest")
     assert status == 0, text
     assert ask(Successor(cluster, saved).port, "GET", "late") == "1"
     successor.start()

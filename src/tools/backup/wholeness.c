@@ -49,7 +49,8 @@ static bool is_complete(const struct judgement *judgement, uint32_t group)
     return false;
 }
 
-/* A group of which an older copy is taken too, for some slots, is not among them. */
+/* A group of which an older copy is taken too, for some slots, is not among them. A copy that its node may
+ * have left is, since the operator has accepted it by name. */
 static void find_complete(struct judgement *judgement)
 {
     const struct copies *copies = judgement->copies;
@@ -59,7 +60,7 @@ static void find_complete(struct judgement *judgement)
         for (uint32_t j = 0; j < copies->taken_count; j++)
             only_latest &= j == i || copies->taken[j]->status.origin->group != group;
         if (only_latest && copies->taken[i] == salvage_of_group(&copies->salvage, group) &&
-            has_all_commits(&copies->salvage, copies->taken[i]))
+            (copies->taken[i]->may_be_left || has_all_commits(&copies->salvage, copies->taken[i])))
             judgement->complete[judgement->complete_count++] = group;
     }
 }
