@@ -25,7 +25,8 @@ EVERYTHING = {
 SLIPS = [
     ({"replicas": 2}, "replicas"), ({"replicas": 65}, "replicas"), ({"replicas": "five"}, "replicas"),
     ({"replicaCount": 5}, "replicaCount"), ({"image": {"tag": "1"}}, "image"), ({"storage": {"size": "4GB"}}, "size"),
-    ({"tls": {"clients": True}}, "required"), ({"tls": {"clientCertificates": True}}, "set tls.clients"),
+    ({"tls": {"clients": True}}, "required"),
+    ({"tls": {"clients": "disabled", "clientCertificates": True}}, "set tls.clients"),
     ({"users": {"shop": {"rules": "+@all"}}}, "existingSecret"),
     ({"users": {"default": {"rules": "off", "existingSecret": "a"}}}, "auth.existingSecret"),
     ({"users": {"a b": {"rules": "+@all", "existingSecret": "a"}}}, "only letters"),
@@ -56,6 +57,16 @@ def only_the_nodes_own_values_restart_them(folder):
         changed = render(folder, **values)
         assert (changed["StatefulSet", "db-lockstep"] != usual["StatefulSet", "db-lockstep"]) == restarts, values
         assert changed["Deployment", "db-lockstep-controller"] != usual["Deployment", "db-lockstep-controller"]
+
+
+def no_password_travels_in_clear_by_default(folder):
+    usual = render(folder, backup={"enabled": True})
+    assert [port["name"] for port in usual["Service", "db-lockstep"]["spec"]["ports"]] == ["clients-tls", "http"]
+    assert {"port 0", "tls-cluster yes"} <= {*usual["ConfigMap", "db-lockstep-node"]["data"]["lockstep.conf"].split("\n")}
+    pods = [each["spec"]["template"]["spec"] for (kind, _), each in usual.items() if kind in ("StatefulSet", "Deployment")]
+    assert len(pods) == 3
+    for pod in pods:
+        assert {"name": "LOCKSTEP_CLI_TLS", "value": "yes"} in pod["containers"][0]["env"], pod
 
 
 def releases_share_nothing(folder):
@@ -111,6 +122,7 @@ def main():
             done = helm(folder, "template", name, CHART, values=values)
             assert done.returncode != 0 and hint in done.stderr.partition("Error")[2], (values, done.stderr)
         only_the_nodes_own_values_restart_them(folder)
+        no_password_travels_in_clear_by_default(folder)
         releases_share_nothing(folder)
         the_dashboard_has_the_charts_names(folder)
         the_node_takes_its_configuration(folder)

@@ -44,6 +44,7 @@ class Release:
     def __init__(self, kubernetes, helm, name, **values):
         self.kubernetes, self.program, self.name, self.folder = kubernetes, helm, name, kubernetes.folder
         self.values, self.password = {"terminationGracePeriodSeconds": 20, **values}, PASSWORD
+        self.values["tls"] = {"clients": "disabled", **values.get("tls", {})}
         subprocess.run([PROGRAM, "certificates", "node-1", "--dir", self.folder / name], check=True,
                        capture_output=True)
         files = {"ca.crt": "ca.crt", "tls.crt": "node-1.crt", "tls.key": "node-1.key"}
@@ -199,6 +200,11 @@ def briefly(stack, new_release):
     release = new_release("lockstep", zones={"enabled": True})
     release.upgrade()
     founders, writers = release.lives(), Writers(stack, release)
+    try:
+        refusal = release.helm("upgrade", release.name, CHART, "--reset-values", "--dry-run=server", wait=False)
+    except AssertionError as error:
+        refusal = str(error)
+    assert "would cut them off" in refusal, refusal
     release.lockstep("shard", "split", "--into", "2")
     release.upgrade(replicas=5)
     release.expect([1, 2, 3, 4, 5])
@@ -324,7 +330,7 @@ def updates(stack, new_release):
     assert release.lives()[:2] == before[:2]
 
     step("a new password")
-    release.ask("ACL", "SETUSER", "default", ">another")
+    release.ask("ACL", "SETUSER", "default", f">{PASSWORD}", ">another")
     release.secret("lockstep-password", {"password": "another"})
     release.password = "another"
     with one_at_a_time(release):

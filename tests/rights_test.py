@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+from unittest import mock
 
 import redis
 
@@ -116,8 +117,9 @@ def never_open(cluster):
             if path.is_file():
                 path.unlink()
     cluster.start(1)
-    cluster.start(2)
-    start_gateway(cluster)
+    with mock.patch.dict(os.environ, LOCKSTEP_CLI_USER="admin", REDISCLI_AUTH="hush-admin"):  # for the peer secret
+        cluster.start(2)
+        start_gateway(cluster)
     early = []
     for port in ports(cluster)[:3]:
         assert all(answer[:7] in ("-NOAUTH", "-CLUSTE") for answer in first_answer(port))

@@ -51,7 +51,8 @@ bool proof_holds(const struct known_user *user, struct proof proof)
     for (struct span line = user_line(user->text, USER_PASSWORDS), hash; user_next_word(&line, &hash);)
         if (hash.size == USER_HASH_SIZE && is_password_of(user, hash.data, proof))
             return true;
-    return users_password_is_of(user->all, user->name) && is_password_of(user, user->all->password_hash, proof);
+    return users_password_is_of(user->all, user->name) && is_password_of(user, user->all->password_hash, proof) &&
+           is_older(user->all->password_here_since, proof);
 }
 
 struct known_user *users_find_trace(const struct users *users, struct span name)

@@ -76,9 +76,11 @@ struct users {
     uint32_t count, capacity;
     size_t bytes;   /* of their list (service/users/kv_users.h) */
     bool confirmed; /* by the cluster, since the start; until then the copy may be old */
-    /* The option requirepass is one more password of "default", at this node alone, and outweighs its nopass. */
+    /* requirepass is one more password of "default", and outweighs its nopass (service/users/kv_secrets.h). */
     bool has_password;
     uint8_t password_hash[USER_HASH_SIZE];
+    uint64_t password_since;      /* the version before it was set */
+    uint64_t password_here_since; /* the same, or lower if this node's option has had it first */
 };
 
 /* NULL: there is none of that name. */

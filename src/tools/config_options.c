@@ -131,7 +131,7 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
      .help = "serve other machines only if they are authenticated: nodes by --tls-cluster yes, and clients by a "
              "password or a certificate"},
     {"requirepass", 0, OPTION_TEXT, "PASSWORD", AT(password),
-     .help = "the password that clients must give with AUTH; set it in the environment or in --config, where other "
+     .help = "the password that clients must give at all nodes; set it in the environment or in --config, where other "
              "users do not see it. Subcommands such as `lockstep status` log in with the password in REDISCLI_AUTH"},
     {"tls-port", 0, OPTION_TEXT, "PORT", AT(tls[TLS_PORT]),
      .help = "the port for clients with TLS, on the host of --listen (default: none)"},

@@ -22,8 +22,9 @@ tls:
   existingSecret: ""
   # Each of these two is `disabled`, `optional` or `required`. A running cluster must pass through `optional`.
   peers: required
-  # Clients use port 7443 with TLS, and 7001 without. `required` closes 7001.
-  clients: disabled
+  # Clients use port 7443 with TLS, and 7001 without. Only `required` closes 7001. With the other two, passwords and data
+  # cross the network in clear text, also those of the chart's own pods.
+  clients: required
   # Whether clients on port 7443 must also show a certificate from the CA.
   clientCertificates: false
 

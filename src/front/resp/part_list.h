@@ -10,6 +10,7 @@
     PART(settings)    /* the cluster's settings, and what the node's options may do to them */ \
     PART(sentinel)    /* SENTINEL and its events */ \
     PART(rights)      /* logins, permissions and limits */ \
+    PART(secrets)     /* the cluster's password and its peer secret (in rights/) */ \
     PART(database)    /* refuses commands after a SELECT that has failed (in clients/) */ \
     PART(members)     /* MEMBER.…; a node that leaves its cluster */ \
     PART(cluster)     /* what clients of Redis Cluster are told */ \

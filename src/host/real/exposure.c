@@ -3,6 +3,7 @@
 
 #include "access/range_rights.h"
 #include "front/resp/core/front_text.h"
+#include "front/resp/rights/front_secrets.h"
 #include "host/real/host_internal.h"
 
 /* It stands for the keys that are worth guarding. */
@@ -67,7 +68,8 @@ static struct exposure look(const struct real_host *host)
         exposure.open |= OPEN_REDIS;
     if (reads && (etcd.port != 0 || (etcd.tls_port != 0 && !certifies)))
         exposure.open |= OPEN_ETCD;
-    if (tls->cluster != TLS_YES && !host->options.protected_mode && is_remote(host->peer_listen[0]))
+    if (tls->cluster != TLS_YES && !host->options.protected_mode && is_remote(host->peer_listen[0]) &&
+        !front_demands_peer_secret(host->front))
         exposure.open |= OPEN_PEER;
     return exposure;
 }

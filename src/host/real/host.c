@@ -17,6 +17,7 @@
 #include "host/real/founding/founding.h"
 #include "host/real/host_internal.h"
 #include "host/real/host_options_note.h"
+#include "host/real/host_secrets.h"
 #include "host/real/host_users.h"
 #include "host/real/process.h"
 #include "host/real/promotion/promotion.h"
@@ -409,7 +410,10 @@ static int make_transport(struct real_host *host, char *why, size_t why_size)
         .hear_stranger = second_cluster_hear,
         .context = host,
     };
-    return transport_create(&host->transport, &options, why, why_size);
+    int status = transport_create(&host->transport, &options, why, why_size);
+    if (status == OK)
+        transport_guard(host->transport, host->front, host->options.password);
+    return status;
 }
 
 static int make_parts(struct real_host *host, char *why, size_t why_size)
@@ -445,6 +449,8 @@ static int make_parts(struct real_host *host, char *why, size_t why_size)
         status = make_front(host, why, why_size);
     if (status == OK)
         status = host_users_begin(host, why, why_size);
+    if (status == OK)
+        status = host_secrets_begin(host);
     if (status == OK)
         status = host_options_note_begin(host, past, why, why_size);
     if (status == OK)

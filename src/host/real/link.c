@@ -238,6 +238,7 @@ static void prepare(struct link *link)
     } else if (link->peer != NULL) {
         link->greeting_size = node_greeting_at(link->transport->node, link->peer->node, clock_wall_ns(),
                                                link->greeting);
+        link_mark_greeting(link, NULL);
         greet(link);
     }
 }
@@ -338,6 +339,8 @@ static void answer_greeting(struct link *link, const struct greeting *greeting, 
     bool refused = status == ERROR_WRONG_NODE;
     link->greeting_size = refused ? node_greeting_refusal(node, greeting->refusal, link->greeting)
                                   : node_greeting_at(node, greeting->node, clock_wall_ns(), link->greeting);
+    if (status > 0)
+        link_mark_greeting(link, greeting);
     greet(link);
 }
 
@@ -442,16 +445,71 @@ static bool take_notice(struct link *link)
     if (link->peer != NULL || transport->hear_notice == NULL || link->received_size < NOTICE_FORMER_AT ||
         memcmp(link->received, NOTICE_MAGIC, NOTICE_FORMER_AT) != 0)
         return false;
-    if (link->received_size >= NOTICE_SIZE) {
-        uint8_t answer = transport->hear_notice(transport->context, link->received, link->address);
+    bool needs_seal = link_demands_secret(link);
+    if (link->received_size >= NOTICE_SIZE + (needs_seal ? NOTICE_SEAL_SIZE : 0)) {
+        bool is_proved = !needs_seal || crypto_auth_verify(link->received + NOTICE_SIZE, link->received, NOTICE_SIZE,
+                                                           front_peer_secret(transport->front)) == 0;
+        uint8_t answer = is_proved ? transport->hear_notice(transport->context, link->received, link->address)
+                                   : NOTICE_UNPROVED;
         (void)wire_send(link->fd, link->tls, &answer, 1);
         link_close(link);
     }
     return true;
 }
 
+/* Sends what the step has to say, and takes or closes the connection if it was the last. */
+static void follow_proof(struct link *link, enum proof_step step, const char *why, const struct greeting *greeting,
+                         size_t size)
+{
+    if (link->greeting_sent < link->greeting_size)
+        greet(link);
+    if (step == PROOF_DONE) {
+        greeted(link, greeting, size);
+    } else if (step == PROOF_REFUSED) {
+        refuse(link, why);
+    } else if (step == PROOF_TURNED) {
+        if (link->peer != NULL)
+            peer_dial_later(link->peer, false);
+        link_close(link);
+        transport_schedule(link->transport);
+    }
+}
+
+static void begin_proof(struct link *link, const struct greeting *greeting, size_t size)
+{
+    const char *why = NULL;
+    enum proof_step step = link_begin_proof(link, greeting, size, &why);
+    follow_proof(link, step, why, greeting, size);
+}
+
+static void read_proof(struct link *link)
+{
+    struct link_proof *proof = &link->proof;
+    ssize_t count = wire_receive(link->fd, link->tls, (uint8_t *)&proof->received + proof->received_size,
+                                 link_proof_size(link) - proof->received_size);
+    if (count < 0 && (errno == EAGAIN || errno == EINTR))
+        return;
+    if (count <= 0) {
+        char sentence[512];
+        snprintf(sentence, sizeof sentence, "the connection with %s was closed before the peer secret was proved",
+                 link->address);
+        hung_up(link, sentence);
+        return;
+    }
+    proof->received_size += (size_t)count;
+    if (proof->received_size < link_proof_size(link))
+        return;
+    const char *why = NULL;
+    enum proof_step step = link_hear_proof(link, &why);
+    follow_proof(link, step, why, &proof->greeting, proof->greeting_size);
+}
+
 static void read_greeting(struct link *link)
 {
+    if (link->proof.is_awaited) {
+        read_proof(link);
+        return;
+    }
     size_t room = sizeof link->received - link->received_size;
     ssize_t count = wire_receive(link->fd, link->tls, link->received + link->received_size, room);
     if (count < 0 && (errno == EAGAIN || errno == EINTR))
@@ -499,7 +557,7 @@ static void read_greeting(struct link *link)
     else if (link->peer == NULL)
         answer_greeting(link, &greeting, size);
     if (size > 0)
-        greeted(link, &greeting, (size_t)size);
+        begin_proof(link, &greeting, (size_t)size);
     else if (size == ERROR_WRONG_NODE && greeting.refusal == REFUSAL_UNKNOWN)
         refuse_unknown(link, greeting.node);
     else if (size == ERROR_PERMISSION && link->peer != NULL)

@@ -27,6 +27,7 @@
 #include "host/real/tls/tls_settings.h"
 #include "node/node.h"
 
+struct front;
 struct transport;
 
 struct transport_peer {
@@ -87,6 +88,9 @@ struct pulse *transport_pulse(struct transport *transport);
 const struct transport_counters *transport_counters(const struct transport *transport);
 /* These settings hold from now on (link_tls.c); borrowed. Without any, connections are plain. */
 void transport_secure(struct transport *transport, const struct tls_settings *settings);
+/* The front tells from now on whether peers must prove the secret (link_secret.h). `password` is the node's own, and
+ * may be NULL. Both are borrowed. */
+void transport_guard(struct transport *transport, struct front *front, const char *password);
 struct transport_links {
     uint32_t plain, encrypted;
     uint32_t renewing; /* of both: this node is replacing them */

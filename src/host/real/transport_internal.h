@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 
+#include "host/real/link_secret.h"
 #include "host/real/pulse.h"
 #include "host/real/socket.h"
 #include "host/real/transport.h"
@@ -26,10 +27,11 @@ struct link {
     int64_t deadline_ns; /* for connection and greeting */
     int64_t sent_ns, look_ns; /* signs.h: when something was sent, when to look whether it was answered; 0: nothing
                                  was */
-    uint8_t greeting[NODE_GREETING_SIZE_MAX];
+    uint8_t greeting[NODE_GREETING_SIZE_MAX + sizeof(struct secret_claim)]; /* with its part of the proof */
     size_t greeting_size, greeting_sent;
     uint8_t received[NODE_GREETING_SIZE_MAX];
     size_t received_size;
+    struct link_proof proof;
     uint32_t greeted_as; /* 0: it has not said who it is */
     char address[SOCKET_ADDRESS_TEXT_SIZE_MAX];
 };
@@ -80,6 +82,9 @@ struct transport {
     struct acceptor *listeners[2];
     uv_timer_t timer;
     struct pulse pulse;
+    struct front *front;  /* which knows the peer secret; may be NULL */
+    const char *password; /* of the node's options; may be NULL */
+    uint32_t logins;      /* that it has tried */
     const struct tls_settings *tls;
     bool tls_changed; /* and the connections that are there have not been judged by it */
     bool (*signs)(int fd, struct signs *out);

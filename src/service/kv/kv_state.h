@@ -224,6 +224,7 @@ struct kv {
     uint64_t command_max;               /* bytes of a command that the group takes */
     uint64_t answer_max;                /* bytes, of one delivery; the same */
     int64_t settings[KV_SETTING_COUNT]; /* as they stand in the own database */
+    bool has_peer_secret;               /* the same */
     struct database *garbage;           /* without users, freed piece by piece */
     struct kv_checkpoint checkpoint;
     struct kv_restore restore;

@@ -31,10 +31,11 @@ bool kv_value_look(struct kv_call *call, struct span key, enum kv_type type, str
 struct kv_value kv_value_at(struct kv *kv, const struct spot *spot, enum kv_type type);
 /* A row of the service's own, which no client sees or flushes. */
 struct kv_value kv_value_own(struct kv *kv, const char *name);
-/* Is there any beside the grants of memory, which nearly every group has? Quicker than looking for one. */
+/* Is there any beside the grants of memory and the peer secret, which are nearly always there? Quicker than looking for
+ * one. */
 static inline bool kv_has_own_rows(const struct kv *kv)
 {
-    return kv->databases[KV_OWN]->table->count > (kv->memory.share != 0);
+    return kv->databases[KV_OWN]->table->count > (unsigned)(kv->memory.share != 0) + kv->has_peer_secret;
 }
 
 /* The items, to be changed; as often as one likes. It counts as a modification, so it is called only for one. */

@@ -3,7 +3,8 @@
 #include "service/kv/kv_answer.h"
 #include "service/users/kv_users.h"
 
-#include "service/kv/kv_value.h"
+#include "service/kv/kv_row.h"
+#include "service/users/kv_secrets.h"
 #include "service/users/user_roles.h"
 #include "service/users/user_since.h"
 #include "service/users/user_trace.h"
@@ -119,7 +120,7 @@ static bool changes_kind(struct kv_value *users, struct span name, struct span t
     return user_has_changed_kind(old) || user_has_passwords(old) != user_has_passwords(text);
 }
 
-/* `text` has at most USER_SIZE_MAX bytes. Who is there already keeps its birth. */
+/* `text` has at most USER_SIZE_MAX bytes. Who is there already keeps its birth, and "default" has always been there. */
 static void put(struct kv_value *users, struct span name, struct span text)
 {
     struct item_key key = {.tail = name};
@@ -130,7 +131,7 @@ static void put(struct kv_value *users, struct span name, struct span text)
     uint64_t version = kv_users_version(users->kv);
     uint8_t record[USERS_VERSION_SIZE + USER_STORED_SIZE_MAX];
     struct text since = text_begin((char *)record + USERS_VERSION_SIZE, USER_SINCE_SIZE_MAX);
-    store_u64(record, there ? load_u64(old.value.data) : version);
+    store_u64(record, there ? load_u64(old.value.data) : span_equal(name, span_string(USER_DEFAULT)) ? 0 : version);
     if ((there || has_changed_kind) && takes_many(users->kv))
         user_write_since(&since, there ? span_from(old.value, USERS_VERSION_SIZE) : text, text, version,
                          has_changed_kind);
@@ -183,7 +184,7 @@ static bool leaves_trace(const struct kv_value *users, struct span name)
     struct span anybody = kv_users_text(users, span_string(USER_DEFAULT));
     return text.size > 0 && !users_is_trace(name) && !user_take_prefix(&name, ROLES_USER) &&
            (!user_has_passwords(text) || user_has_changed_kind(text) ||
-            (user_has_flag(anybody, "on") && user_has_flag(anybody, "nopass")));
+            (user_has_flag(anybody, "on") && user_has_flag(anybody, "nopass") && !kv_has_password(users->kv)));
 }
 
 /* A trace is smaller than its user, so there is room. */
@@ -242,6 +243,10 @@ void kv_users(struct kv_call *call)
         kv_answer_build_everywhere(call);
     size_t begin = kv_answer_position(call);
     kv_answer_append(call, span_of(version, sizeof version));
+    if (!known && kv_password_record(call->kv).size > 0) {
+        answer_argument(call, span_string(PASSWORD_ENTRY));
+        answer_argument(call, kv_password_record(call->kv));
+    }
     if (only_changes)
         answer_argument(call, span_string(""));
     struct items_cursor cursor = only_changes ? items_from(&changes.items, rank) : items_from(&users.items, 0);
@@ -254,7 +259,7 @@ void kv_users(struct kv_call *call)
 }
 
 /* False after an answered error. `reset` takes rights away, so it must not unlock etcd's keys. */
-static bool apply_rules(struct kv_call *call, struct user_draft *draft)
+static bool apply_rules(struct kv_call *call, struct user_draft *draft, bool of_default)
 {
     while (kv_call_more(call)) {
         struct span rule = kv_call_next(call);
@@ -263,7 +268,7 @@ static bool apply_rules(struct kv_call *call, struct user_draft *draft)
         const char *why = user_apply(draft, rule);
         if (why == NULL && keeps_lock)
             why = user_apply(draft, span_string(ROLES_LOGIN));
-        if (why == NULL)
+        if (why == NULL || (of_default && kv_password_is_named(call->kv, rule)))
             continue;
         char error[USER_ERROR_SIZE];
         struct text line = text_begin(error, sizeof error);
@@ -284,8 +289,12 @@ void kv_users_set(struct kv_call *call)
         return;
     struct kv_value users = kv_value_own(call->kv, "users");
     user_draft_begin(&draft, kv_users_text(&users, name));
-    if (!apply_rules(call, &draft) || !kv_users_store(call, &users, name, span_of(draft.bytes, draft.size)))
+    struct span rules = call->rest;
+    bool of_default = span_equal(name, span_string(USER_DEFAULT));
+    if (!apply_rules(call, &draft, of_default) || !kv_users_store(call, &users, name, span_of(draft.bytes, draft.size)))
         return;
+    if (of_default)
+        kv_password_follow_rules(call->kv, rules, span_of(draft.bytes, draft.size));
     kv_users_changed(&users);
     kv_call_ok(call);
 }
@@ -351,7 +360,8 @@ void kv_users_load(struct kv_call *call)
 
 void kv_users_seed(struct kv_call *call)
 {
-    if (kv_users_version(call->kv) == 0)
+    if (kv_users_version(call->kv) == 0 ||
+        (kv_password_record(call->kv).size > 0 && kv_row_count(call->kv, "users") == 0))
         kv_users_load(call);
     else
         kv_call_null(call);

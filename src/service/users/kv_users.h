@@ -6,15 +6,16 @@
  *
  *     changes = u64 version, an empty argument, list; here the record of a user that is gone is empty
  *
- * The version counts changes. At 0 the list is empty; from then on it has the user "default". A birth is the version
- * before a user was made: who sees only some versions can still tell that one was deleted, and its name used again.
+ * The version counts changes. The list is empty until the first change of a user; from then on it has "default". A
+ * birth is the version before a user was made: who sees only some versions can still tell that one was deleted, and its
+ * name used again.
  *
  *     OP_USERS          a read; the u64 version that the asker has. Answers the table, without its list at that version
  *                       With one more byte, it may answer the changes since that version instead
  *     OP_USERS_SET      allchannels or resetchannels, a name, rules. Passwords are hashes, and a selector is one rule
  *     OP_USERS_DELETE   names; answers how many there were
  *     OP_USERS_LOAD     a list, which replaces all
- *     OP_USERS_SEED     the same, but only at version 0 */
+ *     OP_USERS_SEED     the same, but only while the list is empty */
 #ifndef LOCKSTEP_SERVICE_USERS_KV_USERS_H
 #define LOCKSTEP_SERVICE_USERS_KV_USERS_H
 

@@ -22,8 +22,8 @@ enum {
 
 /* The text without that word. */
 struct span user_rules(struct span text);
-/* For the password with that hash. All zeros stand for `nopass`. Any other hash that the text lacks is a node's own
- * password, of which the text knows only since when the user has been on. */
+/* For the password with that hash. All zeros stand for `nopass`. Any other hash that the text lacks is that of
+ * requirepass, of which the text knows only since when the user has been on. */
 uint64_t user_since(struct span text, const uint8_t hash[USER_HASH_SIZE]);
 uint64_t user_on_since(struct span text);
 bool user_has_passwords(struct span text);

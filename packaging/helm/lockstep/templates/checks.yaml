@@ -12,6 +12,14 @@
 {{- fail "tls.clientCertificates needs a port with TLS: set tls.clients to optional or required" }}
 {{- end }}
 
+{{- $running := list }}
+{{- range (dig "spec" "ports" list (lookup "v1" "Service" .Release.Namespace $name)) }}
+{{- $running = append $running .name }}
+{{- end }}
+{{- if and (eq .Values.tls.clients "required") (has "clients" $running) (not (has "clients-tls" $running)) }}
+{{- fail "this release serves its clients without TLS, and tls.clients=required, the default, would cut them off: set tls.clients to optional, move the clients to port 7443, and then to required; or set it to disabled" }}
+{{- end }}
+
 {{- range $user, $_ := .Values.users }}
 {{- if eq $user "default" }}
 {{- fail "users.default cannot be set, because the chart logs in as that user: its password is in auth.existingSecret" }}

@@ -20,7 +20,8 @@ static char record[] = "\0\0\0\0\0\0\0\0" USER_DEFAULT_TEXT; /* with its birth *
 /* The user "default" with requirepass, or with NULL without it. */
 static void require(const char *password)
 {
-    user = (struct known_user){.name = span_string(USER_DEFAULT), .text = span_string(record + USERS_VERSION_SIZE)};
+    user = (struct known_user){
+        .name = span_string(USER_DEFAULT), .text = span_string(record + USERS_VERSION_SIZE), .all = &users};
     users.has_password = password != NULL;
     if (password != NULL)
         user_hash(span_string(password), users.password_hash);
@@ -103,6 +104,16 @@ static void a_token_stays_revoked_when_its_user_is_turned_back_on(void **state)
         assert_int_equal(judge(NOW_NS), TOKEN_FALSE);
         assert_true(make("secret") && judge(NOW_NS) == TOKEN_VALID);
     }
+}
+
+static void a_token_stays_revoked_when_requirepass_is_changed_back(void **state)
+{
+    (void)state;
+    require("secret");
+    assert_true(make("secret") && judge(NOW_NS) == TOKEN_VALID);
+    users.password_since = 99;
+    assert_int_equal(judge(NOW_NS), TOKEN_FALSE);
+    users.password_since = 0;
 }
 
 static void a_token_that_is_changed_or_cut_is_false(void **state)
@@ -198,6 +209,7 @@ int main(void)
         cmocka_unit_test_setup(a_token_in_use_outlasts_a_crowd_of_others, with_signed),
         cmocka_unit_test_setup(a_token_ends_with_its_time_or_its_password, with_signed),
         cmocka_unit_test_setup(a_token_ends_with_its_time_or_its_password, with_sealed),
+        cmocka_unit_test_setup(a_token_stays_revoked_when_requirepass_is_changed_back, with_signed),
         cmocka_unit_test_setup(a_token_that_is_changed_or_cut_is_false, with_signed),
         cmocka_unit_test_setup(a_token_that_is_changed_or_cut_is_false, with_sealed),
         cmocka_unit_test_setup(tokens_differ_and_follow_from_their_maker, with_signed),

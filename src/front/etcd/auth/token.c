@@ -89,6 +89,8 @@ static void store_unshown(uint8_t out[UNSHOWN_SIZE], const struct known_user *us
 {
     memcpy(out, hash, USER_HASH_SIZE);
     uint64_t since = user_since(user->text, hash);
+    if (hash[0] != 0 && !user_has_hash(user->text, hash) && user->all->password_since > since)
+        since = user->all->password_since;
     store_u64(out + USER_HASH_SIZE, since != 0 ? since : users_birth(user->text));
 }
 

@@ -10,6 +10,7 @@
 #include "front/resp/cluster/cluster.h"
 #include "front/resp/config/config_state.h"
 #include "front/resp/core/front_text.h"
+#include "front/resp/rights/front_password.h"
 #include "front/resp/settings/cluster_settings.h"
 #include "node/capabilities.h"
 
@@ -193,10 +194,15 @@ void front_config_set(struct front_call *call, struct buffer *reply)
         (void)resp_error_write(reply, buffer_span(&call->front->text));
 }
 
+bool front_config_is_valid(const struct front_call *call)
+{
+    return call->words.count % 2 == 0 && pairs_check(call);
+}
+
 /* The replicated settings of a CONFIG SET without fault; false when there are none. */
 static bool shared_part(const struct front_call *call, struct shared_settings *out)
 {
-    if (call->spec->op != OP_CONFIG_SET || call->untyped || call->words.count % 2 != 0 || !pairs_check(call))
+    if (call->spec->op != OP_CONFIG_SET || call->untyped || !front_config_is_valid(call))
         return false;
     bool any = false;
     *out = (struct shared_settings){0};
@@ -244,6 +250,8 @@ static bool belongs_in_file(const struct front *front, const struct parameter *p
         return (config_of(front)->wished_places >> parameter->place & 1) != 0;
     if (!node_can(front->node)->keep_data && strcmp(parameter->name, "maxmemory") == 0)
         return false; /* it is always 0, and no option of a gateway */
+    if (strcmp(parameter->name, "requirepass") == 0 && !front_password_is_known(front))
+        return false;
     if (parameter->family == &config_idle)
         return (config_of(front)->idle_changed >> parameter->place & 1) != 0;
     if (parameter->family == &config_tls)
@@ -276,6 +284,9 @@ void front_config_rewrite(struct front_call *call, struct buffer *reply)
     }
     char why[WHY_SIZE_MAX] = "";
     if (host->rewrite(host->context, changed, count, why, sizeof why)) {
+        struct parameter password = parameter_find(front, span_string("requirepass"));
+        if (belongs_in_file(front, &password))
+            front_password_was_rewritten(front);
         (void)reply_simple(reply, "OK");
         return;
     }

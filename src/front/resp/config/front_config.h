@@ -39,6 +39,8 @@ bool front_settings_read(struct span answer, struct shared_settings *out);
 /* Appends a value as CONFIG GET shows it. */
 void front_settings_print(uint32_t setting, int64_t value, struct buffer *out);
 
+/* Has that CONFIG SET only known names and right values? */
+bool front_config_is_valid(const struct front_call *call);
 /* Does that CONFIG GET name a replicated setting? */
 bool front_config_asks_shared(const struct front_call *call);
 

@@ -8,6 +8,7 @@
 #include "front/resp/config/front_config.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/log/log_config.h"
+#include "front/resp/rights/front_password.h"
 #include "front/resp/settings/cluster_settings.h"
 #include "node/capabilities.h"
 
@@ -146,7 +147,7 @@ static void own_print(struct front *front, uint32_t place, struct buffer *out)
         front_print(out, "%s", config_of(front)->save);
         return;
     case PARAMETER_PASSWORD:
-        front_print(out, "%.*s", (int)front->rights.password_size, (const char *)front->rights.password);
+        front_password_print(front, out);
         return;
     case PARAMETER_CLIENTS_MEMORY:
         front_print(out, "%llu%s", (unsigned long long)front->rights.memory.limit,

@@ -53,13 +53,20 @@ static void test_connection(void **state)
 #define WRONG_PASSWORD "-WRONGPASS invalid username-password pair or user is disabled.\r\n"
 #define NO_LOGIN "-NOAUTH Authentication required.\r\n"
 
+/* The fake cluster stores no password, so it is this node's option. */
+static void require(struct fixture *f, const char *password)
+{
+    char why[200];
+    assert_true(front_set(f->w.front, &(struct front_setting){"requirepass", password}, why, sizeof why));
+}
+
 static void test_password(void **state)
 {
     (void)state;
     struct fixture f = begin();
+    require(&f, "se cret");
     struct connection *early = f.c;
-    ASK("CONFIG SET requirepass 'se cret'", "+OK\r\n");
-    ASK("GET a", "$-1\r\n"); /* who is in stays in */
+    ASK("AUTH 'se cret'", "+OK\r\n");
     f.c = client_connect(&f.w);
     ASK("GET a", NO_LOGIN);
     ASK("SET a 1", NO_LOGIN);
@@ -97,7 +104,7 @@ static void test_password(void **state)
     ASK("GET a", NO_LOGIN);
     f.c = early;
     ASK("CONFIG GET requirepass", "*2\r\n$11\r\nrequirepass\r\n$7\r\nse cret\r\n");
-    ASK("CONFIG SET requirepass ''", "+OK\r\n");
+    require(&f, "");
     f.c = stranger;
     ASK("GET a", "$-1\r\n");
     end(&f);
@@ -107,7 +114,9 @@ static void test_passwords_are_not_shown(void **state)
 {
     (void)state;
     struct fixture f = begin();
-    ASK("CONFIG SET slowlog-log-slower-than 0 requirepass secret", "+OK\r\n");
+    ASK("CONFIG SET slowlog-log-slower-than 0", "+OK\r\n");
+    HAS("CONFIG SET timeout 0 requirepass secret", "-ERR the fake");
+    require(&f, "secret");
     ASK("AUTH secret", "+OK\r\n");
     HAS("HELLO 2 AUTH default secret", "*14\r\n");
     ASK("AUTH default secret", "+OK\r\n");

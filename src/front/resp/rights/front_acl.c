@@ -27,7 +27,7 @@ void front_acl_users(struct front_call *call, struct buffer *reply)
             (void)reply_bulk(reply, rights->users.list[i]->name);
 }
 
-/* With the password of this node, where that is one of the user's. */
+/* With requirepass, where that is one of the user's. */
 static struct span text_here(const struct front *front, const struct known_user *user, struct user_draft *draft)
 {
     if (!users_password_is_of(&front->rights.users, user->name))

@@ -1,29 +1,12 @@
-/* Logging in: AUTH, and the password of this node (requirepass). Texts are those of Redis 7.2.
- *
- * requirepass is one more password of the user "default", at this node alone, and outweighs its nopass.
+/* Logging in by AUTH. Texts are those of Redis 7.2.
  *
  * Unlike in Redis, a login ends with what it rests on (access/proof.h). Only the connection that makes the change is
  * spared, since it could undo it. */
 #include "base/hash.h"
 #include "front/resp/core/front_internal.h"
-#include "front/resp/rights/front_password.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/rights/rights_state.h"
-
-bool front_password_set(struct front *front, struct span password, bool commit)
-{
-    if (password.size > PASSWORD_SIZE_MAX || (password.size > 0 && memchr(password.data, 0, password.size) != NULL))
-        return false;
-    if (!commit)
-        return true;
-    memset(front->rights.password, 0, sizeof front->rights.password);
-    if (password.size > 0)
-        memcpy(front->rights.password, password.data, password.size);
-    front->rights.password_size = password.size;
-    front->rights.users.has_password = password.size > 0;
-    user_hash(password, front->rights.users.password_hash);
-    return true;
-}
+#include "front/resp/rights/secrets.h"
 
 static struct known_user *default_user(const struct front *front)
 {
@@ -35,13 +18,6 @@ static const uint8_t no_hash[USER_HASH_SIZE];
 const struct users *front_users(const struct front *front)
 {
     return &front->rights.users;
-}
-
-void front_password_get(const struct front *front, char out[FRONT_PASSWORD_TEXT_SIZE])
-{
-    _Static_assert(sizeof front->rights.password < FRONT_PASSWORD_TEXT_SIZE, "the longest password fits");
-    memcpy(out, front->rights.password, front->rights.password_size);
-    out[front->rights.password_size] = '\0';
 }
 
 bool front_has_password(const struct front *front)
@@ -205,6 +181,7 @@ bool front_login(struct connection *connection, struct span name, struct span pa
     } else if (!welcome(connection, user, hash)) {
         (void)reply_error(reply, "OOM no memory left to log in");
     } else {
+        password_hear(front, password, hash);
         return true;
     }
     return false;

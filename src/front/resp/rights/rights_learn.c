@@ -8,6 +8,7 @@
 #include "front/resp/core/front_internal.h"
 #include "front/resp/rights/front_users.h"
 #include "front/resp/rights/rights_state.h"
+#include "front/resp/rights/secrets.h"
 #include "front/resp/settings/cluster_settings.h"
 #include "node/capabilities.h"
 #include "service/users/user_since.h"
@@ -127,7 +128,7 @@ static bool has_users_to_bring(struct front *front)
 {
     const struct rights *rights = &front->rights;
     return rights->named.size > 0 &&
-           (rights->overwrites || (rights->users.version == 0 && cluster_settings_allow_users(front)));
+           (rights->overwrites || (!secrets_of(front)->has_users && cluster_settings_allow_users(front)));
 }
 
 /* False: it is of no use. */
@@ -266,7 +267,7 @@ bool rights_are_idle(const struct front *front)
     const struct users_asking *asking = &rights->asking;
     uint64_t version;
     bool has_copy = node_users_version(front->node, &version);
-    bool may_bring = rights->named.size > 0 && (rights->overwrites || rights->users.version == 0);
+    bool may_bring = rights->named.size > 0 && (rights->overwrites || !secrets_of(front)->has_users);
     if ((has_copy && version > rights->users.version) || asking->wanted > asking->begun || may_bring)
         return false;
     bool follows = has_copy || front->options.users_patience_ns == 0;

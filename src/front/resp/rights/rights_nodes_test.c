@@ -61,6 +61,23 @@ static void handed_over_logins_wait_for_the_users(void **state)
     assert_false(connection_log_in(connect_to(3), span_string("gone"), hash));
 }
 
+static void the_password_is_the_clusters(void **state)
+{
+    (void)state;
+    struct connection *early = connect_to(2);
+    ask(early, "GET a", "$-1");
+    ask(admin, "CONFIG SET requirepass one;GET a", "+OK $-1");
+    ask(early, "GET a", "-NOAUTH*");
+    ask(app, "CONFIG GET requirepass", "* #7692c3ad*");
+    ask(early, "AUTH one;CONFIG GET requirepass", "+OK * one");
+    ask(admin, "ACL SETUSER default <one >two", "+OK");
+    struct connection *late = connect_to(2);
+    ask(late, "AUTH one;AUTH two;CONFIG GET requirepass", "-WRONGPASS* +OK * $0*");
+    ask(admin, "CONFIG SET requirepass three;ACL SETUSER default resetpass nopass", "+OK +OK");
+    late = connect_to(2);
+    ask(late, "GET a;AUTH three", "-NOAUTH* +OK");
+}
+
 static void changes_at_two_nodes_both_count(void **state)
 {
     (void)state;
@@ -193,6 +210,7 @@ int main(void)
         TEST(a_node_that_missed_the_change_lets_no_write_in),
         TEST(handed_over_logins_wait_for_the_users),
         TEST(copies_that_follow_the_changes_stay_whole),
+        TEST(the_password_is_the_clusters),
         TEST(changes_at_two_nodes_both_count),
         TEST(transactions_are_judged_again_at_exec),
         TEST(scripts_have_the_rights_of_their_user),

@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/rights/rights_state.h"
+#include "front/resp/rights/secrets.h"
 #include "front/resp/tx/coordinator.h"
 #include "service/users/user_roles.h"
 #include "service/users/user_since.h"
@@ -168,7 +169,7 @@ static struct known_user *renew(struct adoption *adoption, struct known_user *ol
     bool is_reborn = old != NULL && users_birth(old->text) != users_birth(text);
     if (old != NULL && !is_reborn && span_equal(old->text, text))
         return old;
-    bool stays = old != NULL && (!is_reborn || adoption->users->version == 0);
+    bool stays = old != NULL && (!is_reborn || !secrets_of(adoption->front)->has_users);
     uint8_t *block = heap_alloc(heap, name.size + USERS_VERSION_SIZE + text.size);
     struct known_user *user = stays || block == NULL ? old : heap_alloc(heap, sizeof *user);
     if (block == NULL || user == NULL) {
@@ -255,9 +256,9 @@ static bool take(struct adoption *adoption, uint64_t version, struct span list)
 {
     struct rights *rights = &adoption->front->rights;
     struct span changes = list, name, record;
-    if (version == 0 && rights->named.size > 0)
+    if (list.size == 0 && rights->named.size > 0)
         return take_list(adoption, buffer_span(&rights->named));
-    if (version == 0) {
+    if (list.size == 0) {
         struct buffer usual = {.heap = adoption->front->heap};
         bool taken = users_append(&usual, span_string(USER_DEFAULT), span_string(USER_DEFAULT_TEXT)) &&
                      take_list(adoption, buffer_span(&usual));
@@ -279,7 +280,10 @@ bool rights_adopt(struct front *front, uint64_t version, struct span list)
     struct rights *rights = &front->rights;
     struct adoption adoption = {.front = front, .users = &rights->users};
     front_wake(front, FRONT_PART_rights);
-    bool taken = take(&adoption, version, list);
+    password_take(front, &list);
+    bool taken = take(&adoption, version, version > 0 ? list : (struct span){0});
+    secrets_of(front)->has_users = taken ? version > 0 && list.size > 0 : secrets_of(front)->has_users;
+    adoption.revokes |= password_apply(front);
     if (taken && version != rights->users.version)
         rights_keep_soon(front);
     rights->users.version = taken ? version : rights->users.version;
@@ -299,8 +303,8 @@ bool rights_table(const struct front *front, struct buffer *out)
     const struct users *users = &front->rights.users;
     uint8_t version[USERS_VERSION_SIZE];
     store_u64(version, users->version);
-    bool whole = buffer_append(out, version, sizeof version);
-    for (uint32_t i = 0; whole && i < users->count; i++) {
+    bool whole = buffer_append(out, version, sizeof version) && password_append(front, out);
+    for (uint32_t i = 0; whole && secrets_of(front)->has_users && i < users->count; i++) {
         const struct known_user *user = users->list[i];
         if (users->bytes <= USERS_FEW_BYTES || (!user->is_device && out->size < USERS_FEW_BYTES) ||
             span_equal(user->name, span_string(USER_DEFAULT)))

@@ -5,6 +5,7 @@
 
 #include "base/time.h"
 #include "front/resp/core/front_text.h"
+#include "front/resp/rights/secrets.h"
 #include "front/resp/settings/settings_internal.h"
 #include "front/resp/settings/settings_state.h"
 #include "node/capabilities.h"
@@ -65,7 +66,7 @@ static bool cluster_value(const struct cluster_settings *settings, uint32_t plac
 static bool has_users_of_its_own(const struct front *front)
 {
     return settings_of(front)->cluster_settings->options[OWN_USERS].state == OWN_IGNORED &&
-           front->rights.users.confirmed && front->rights.users.version == 0 && !front->rights.overwrites;
+           front->rights.users.confirmed && !secrets_of(front)->has_users && !front->rights.overwrites;
 }
 
 static void log_difference(struct front *front, uint32_t place)

@@ -17,6 +17,7 @@
 #include "host/real/durable.h"
 #include "host/real/founding/founding.h"
 #include "host/real/host_options_note.h"
+#include "host/real/host_secrets.h"
 #include "host/real/kept_users.h"
 #include "host/real/promotion/promotion.h"
 #include "storage/mirror/mirror.h"
@@ -227,5 +228,5 @@ bool side_copy_all(const char *from, const char *to, bool replace)
     if ((replace || !exists(to, SECOND_CLUSTER_FILE)) && !side_copy_file(from, to, SECOND_CLUSTER_FILE))
         return false;
     return copy_keys(from, to, replace) && copy_lasting(from, to, "last-backup", replace) &&
-           copy_lasting(from, to, OPTIONS_NOTE_FILE, replace);
+           copy_lasting(from, to, OPTIONS_NOTE_FILE, replace) && copy_lasting(from, to, SECRETS_FILE, replace);
 }

@@ -5,12 +5,14 @@
 #include <errno.h>
 #include <netdb.h>
 #include <poll.h>
+#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/error.h"
+#include "front/resp/rights/front_secrets.h"
 #include "host/real/clock.h"
 #include "host/real/host_internal.h"
 #include "host/real/lookup.h"
@@ -42,7 +44,7 @@ struct announcer {
     uv_timer_t timer;
     bool closed;
     uint32_t missing_ticks; /* in a row, at which the file was not there */
-    uint8_t notice[NOTICE_SIZE];
+    uint8_t notice[NOTICE_SIZE + NOTICE_SEAL_SIZE];
     uint32_t count;
     struct former_node nodes[ROSTER_NODES_MAX];
 };
@@ -141,10 +143,15 @@ static void shake(struct former_node *node)
 
 static void send_notice(struct former_node *node)
 {
-    ssize_t sent = wire_send(node->fd, node->tls, node->announcer->notice + node->sent, NOTICE_SIZE - node->sent);
+    _Static_assert(crypto_auth_BYTES == NOTICE_SEAL_SIZE && crypto_auth_KEYBYTES == PEER_SECRET_SIZE, "they fit");
+    uint8_t *notice = node->announcer->notice;
+    const uint8_t *secret = front_peer_secret(node->announcer->host->front);
+    if (secret != NULL)
+        crypto_auth(notice + NOTICE_SIZE, notice, NOTICE_SIZE, secret);
+    ssize_t sent = wire_send(node->fd, node->tls, notice + node->sent, sizeof node->announcer->notice - node->sent);
     if (sent < 0 && errno != EAGAIN && errno != EINTR)
         give_up(node, wire_error(node->tls, errno));
-    else if (sent > 0 && (node->sent += (size_t)sent) == NOTICE_SIZE)
+    else if (sent > 0 && (node->sent += (size_t)sent) == sizeof node->announcer->notice)
         node->stage = STAGE_WAITING;
 }
 
@@ -163,6 +170,8 @@ static void await_answer(struct former_node *node)
     } else if (size == 1 && answer[0] == NOTICE_AT_SUCCESSOR) {
         hang_up(node);
         node->stage = STAGE_DONE;
+    } else if (size == 1 && answer[0] == NOTICE_UNPROVED) {
+        give_up(node, "it demands a peer secret that the promoted site had not received");
     } else {
         give_up(node, answer[0] == NOTICE_IGNORED ? "a node of another cluster answers there"
                                                   : "it refuses this node; compare tls-cluster on both");

@@ -6,7 +6,8 @@
  * (superseded.c). To the protocols that is a partition, so they need not know of it.
  *
  * The notice takes the place of a greeting, and its sender must show what a greeting must: it passes the same TLS
- * checks, and knows the cluster's number and name. A peer that has greeted can stop a node for good as well, by telling
+ * checks, knows the cluster's number and name, and, where that is demanded, the peer secret, which the promoted
+ * cluster has inherited. A peer that has greeted can stop a node for good as well, by telling
  * it a roster in which it has been removed. Where rosters need signatures, notices are ignored. */
 #ifndef LOCKSTEP_HOST_REAL_PROMOTION_PROMOTION_H
 #define LOCKSTEP_HOST_REAL_PROMOTION_PROMOTION_H
@@ -29,6 +30,8 @@
  * one's name. No greeting begins so, since its length would be too great. */
 #define NOTICE_MAGIC "LKPROMO1"
 enum { NOTICE_FORMER_AT = 8, NOTICE_SUCCESSOR_AT = 16, NOTICE_NAME_AT = 24, NOTICE_SIZE = 32 };
+/* A MAC of the notice by the peer secret follows it. A node that demands no secret does not wait for that. */
+enum { NOTICE_SEAL_SIZE = 32 };
 
 /* Of as much of a cluster's name as a data directory records. */
 static inline uint64_t notice_name_hash(const char *name)
@@ -41,6 +44,7 @@ enum notice_answer {
     NOTICE_OBEYED = 'S',
     NOTICE_AT_SUCCESSOR = 'N', /* a node of the new cluster has that address now */
     NOTICE_IGNORED = 'I',
+    NOTICE_UNPROVED = 'U', /* its seal is wrong */
 };
 
 struct announcer;
