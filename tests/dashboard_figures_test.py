@@ -227,7 +227,8 @@ def main():
         with load() as rate:
             eventually(shards_are_as_listed, tab, rate)
             eventually(nodes_are_as_listed, tab)
-            eventually(groups_are_as_listed, tab, until("a leader", leader_of_default, despite=LookupError)[1]["commit"])
+            _, group = until("default has a leader", leader_of_default, despite=LookupError)
+            eventually(groups_are_as_listed, tab, group["commit"])
             eventually(queues_are_as_listed, tab)
             slow_commands_keep_their_order(tab)
             keys_stay_during(tab, "split", 3)
