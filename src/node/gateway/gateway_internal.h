@@ -57,10 +57,18 @@ struct clients {
 /* What a client's node hears of the directory (node_learn.c). */
 struct learning {
     bool asked, news;
+    bool is_outdated;        /* an answer has said so since the last question */
     int64_t next_ns;         /* when to ask again */
+    int64_t asked_ns;        /* of the last question */
+    int64_t heard_ns;        /* when the question was asked that `heard` answers; */
+    int64_t known_ns;        /* the same for the node's directory */
+    int64_t stale_ns;        /* when that was found to be too old; 0: it is not */
     uint64_t roster_changes; /* as of the last turn */
     struct directory heard;
 };
+
+/* Must a write for that group wait, because the group may have been dropped since the gateway last heard of it? */
+bool node_learn_doubts(const struct node *node, uint32_t group);
 
 static inline struct clients *clients_of(const struct member *member)
 {

@@ -2,7 +2,7 @@
 #include "base/time.h"
 #include "node/gateway/gateway_internal.h"
 
-enum { GATHER_FEW = 16, GATHER_ENOUGH = 256, GATHER_MS_MAX = 10 };
+enum { GATHER_FEW = 16, GATHER_ENOUGH = 256, GATHER_MS_MAX = 10, DOUBT_LOOK_MS = 5 };
 
 /* Many more wait for their answers than the bundle holds; or it is small, and lacks many of those who were there at
  * the last answer. */
@@ -21,7 +21,11 @@ static int64_t gathers_until_ns(const struct member *member, const struct lane *
 {
     const struct group_spec *spec = member->spec;
     int64_t longest_ns = GATHER_MS_MAX * NS_PER_MS;
-    if (lane->building_count == 0 || lane->read || !spec_proven(spec))
+    if (lane->building_count == 0 || lane->read)
+        return 0;
+    if (node_learn_doubts(member->node, spec->group))
+        return member->node->now_ns + DOUBT_LOOK_MS * NS_PER_MS;
+    if (!spec_proven(spec))
         return 0;
     if (!expects_more(lane) || member->orderer == 0 || lane->building.size >= spec->tuning.append_bytes_max / 2)
         return 0;

@@ -1,13 +1,16 @@
 /* Groups at a client's node: it learns the directory from the members.
  *
- * A client has no replicated state, so it asks: its own read of GROUP.DIRECTORY goes through its core for the first group
- * like any other read, so that what comes back is what the members agree on. Of each group that is listed, and whose
- * answers it can compare, it becomes a client, with the core and the tuning that it has for the first; requests are
- * routed as at a member. Nothing is noted on the disk: a client promises nothing, and asks again after a restart.
+ * A client has no replicated state, so it asks: its own read of GROUP.DIRECTORY goes through its core for the first
+ * group like any other read, so that what comes back is what the members agree on. Of each group that is listed, and
+ * whose answers it can compare, it becomes a client, with the core and the tuning that it has for the first; requests
+ * are routed as at a member. Nothing is noted on the disk: a client promises nothing, and asks again after a restart.
  *
  * It asks at the start, then every second, and at once when an answer says that the directory has changed (TRYAGAIN). A
  * group that it knows too late costs an answer TRYAGAIN from default, one that it knows too long an INDETERMINATE: what
- * the members say is never wrong, since they judge each command by their own directory. */
+ * the members say is never wrong, since they judge each command by their own directory.
+ *
+ * An emptied shard goes on refusing keys for two seconds, so only a gateway that has been held up writes to a dropped
+ * one. Its writes to shards therefore wait a little for the next answer. */
 #include <string.h>
 
 #include "base/time.h"
@@ -21,6 +24,7 @@
 
 static const int64_t interval_ns = NS_PER_S;
 static const int64_t hurry_ns = 10 * NS_PER_MS; /* from one question to the next, at least */
+static const int64_t fresh_ns = 1500 * NS_PER_MS, doubt_ns = NS_PER_S;
 
 bool node_learns_directory(const struct node *node)
 {
@@ -69,6 +73,8 @@ static void ask(struct node *node)
     command_end(out, at);
     node_request_commit(node, group, true, NODE_COOKIE_OWN);
     learning->asked = true;
+    learning->asked_ns = node->now_ns;
+    learning->is_outdated = false;
 }
 
 void node_learn_answer(struct node *node, const struct answer *answer)
@@ -76,9 +82,10 @@ void node_learn_answer(struct node *node, const struct answer *answer)
     struct learning *learning = learning_of(node);
     struct span bytes = resp_bulk(answer->bytes);
     learning->asked = false;
-    learning->next_ns = node->now_ns + interval_ns;
+    learning->next_ns = learning->is_outdated ? node->now_ns + hurry_ns : learning->asked_ns + interval_ns;
     if (answer->kind != ANSWER_VALUE || bytes.size == 0)
         return;
+    learning->heard_ns = learning->asked_ns;
     learning->news = directory_decode(bytes, &learning->heard) && learning->heard.version > node->directory.version;
 }
 
@@ -94,14 +101,29 @@ void node_learn_hint(struct node *node, const struct answer *answer)
 
 void node_directory_is_outdated(struct node *node)
 {
-    if (!node_learns_directory(node) || learning_of(node)->asked)
+    if (!node_learns_directory(node))
         return;
+    learning_of(node)->is_outdated = true;
     int64_t soon_ns = node->now_ns + hurry_ns;
     if (soon_ns < learning_of(node)->next_ns)
         learning_of(node)->next_ns = soon_ns;
 }
 
 /* ---- each turn ---- */
+
+static bool is_stale(const struct node *node)
+{
+    return node->now_ns - learning_of(node)->known_ns > fresh_ns + node_travel_ns(node);
+}
+
+/* The shards serve also while `default` has no quorum, so a doubt ends by itself. */
+bool node_learn_doubts(const struct node *node, uint32_t group)
+{
+    const struct learning *learning = learning_of(node);
+    if (group == 0 || !node_learns_directory(node) || !directory_is_sharded(&node->directory) || !is_stale(node))
+        return false;
+    return learning->stale_ns == 0 || node->now_ns < learning->stale_ns + doubt_ns + node_travel_ns(node);
+}
 
 bool node_learn_turn(struct node *node)
 {
@@ -113,6 +135,8 @@ bool node_learn_turn(struct node *node)
         learning->heard = former;
         learning->news = false;
     }
+    learning->known_ns = learning->heard_ns;
+    learning->stale_ns = !is_stale(node) ? 0 : learning->stale_ns != 0 ? learning->stale_ns : node->now_ns;
     if (!learning->asked && learning->next_ns <= node->now_ns && node->members[0]->started) ask(node);
     news |= learning->roster_changes != node_roster_changes(node);
     learning->roster_changes = node_roster_changes(node);
