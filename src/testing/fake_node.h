@@ -14,6 +14,7 @@
 #include "node/node_loading.h"
 #include "node/node_maxmemory.h"
 #include "node/node_copy.h"
+#include "node/node_notices.h"
 #include "node/node_clocks.h"
 #include "node/node_scrub.h"
 #include "node/node_referrals.h"
@@ -305,6 +306,12 @@ bool node_notices_behind(struct node *node, uint32_t group, uint64_t index)
 {
     struct node_group_status status;
     return !node_group_status(node, group, &status) || status.state_index <= index;
+}
+
+uint32_t node_noticing_group(const struct node *node)
+{
+    (void)node;
+    return 0;
 }
 
 struct kv *node_topics(const struct node *node)

@@ -1,5 +1,6 @@
 /* Notices (contract/notice.h), on their way from a service to all fronts of its node. */
 #include "node/kernel/node_internal.h"
+#include "node/node_notices.h"
 #include "node/node_rules.h"
 #include "node/node_shards.h"
 
@@ -8,6 +9,11 @@ void node_notices_tell(struct node *node, const struct notices *notices, uint32_
     for (const struct node_door *door = node->doors; door < node->doors + NODE_DOORS_MAX; door++)
         if (door->notices_wanted != 0)
             door->noticed(door->context, notices, origin, door == node_door_of(node, cookie) ? cookie : 0);
+}
+
+uint32_t node_noticing_group(const struct node *node)
+{
+    return node->noticing_group;
 }
 
 /* Of the request that is being executed; 0: no front waits for it. */
@@ -29,6 +35,7 @@ void member_notices_tell(struct member *member, const struct delivery *delivery,
     uint64_t cookie = delivery != NULL && !member->executing.for_guest ? asked_cookie(member, &member->lanes[read]) : 0;
     if (member->guests.any)
         member->node->for_guests->notices(member, delivery, notices, cookie);
+    member->node->noticing_group = member->spec->group;
     /* The notices of a forwarded read belong only to the node of its client. */
     if (read ? cookie >> NODE_DOOR_SHIFT != GUEST_DOOR
              : member->stand_in == NULL && member->state_index >= member->noticed_index)

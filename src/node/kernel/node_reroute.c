@@ -12,12 +12,8 @@ static void tell(struct node *node, uint32_t transfer, uint32_t edge, uint32_t o
                                        .first_slot = edge < other_edge ? edge : other_edge,
                                        .end_slot = edge < other_edge ? other_edge : edge,
                                        .transfer = transfer};
-    uint8_t notice[COMMAND_HEADER_SIZE + ARGUMENT_HEADER_SIZE + SLOTS_NOTICE_SIZE] = {0};
-    store_u32(notice, sizeof notice - COMMAND_HEADER_SIZE);
-    store_u16(notice + 4, NOTICE_FLUSHED);
-    store_u32(notice + 8, 1);
-    store_u32(notice + COMMAND_HEADER_SIZE, SLOTS_NOTICE_SIZE);
-    slots_notice_store(notice + COMMAND_HEADER_SIZE + ARGUMENT_HEADER_SIZE, &slots);
+    uint8_t notice[SLOTS_NOTICE_COMMAND_SIZE];
+    slots_notice_compose(notice, &slots);
     if (edge != other_edge)
         node_notices_tell(node, &(struct notices){.list = {notice, sizeof notice}}, 0, 0);
 }

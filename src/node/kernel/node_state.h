@@ -528,7 +528,8 @@ struct node {
     struct disk *disk;
     struct wal *wal;
     struct node_door doors[NODE_DOORS_MAX];
-    uint8_t notices_wanted; /* by any of them */
+    uint8_t notices_wanted;  /* by any of them */
+    uint32_t noticing_group; /* node_noticing_group */
     struct answering {
         struct lane *lane; /* NULL: the door is told nothing now */
         uint64_t number;

@@ -90,6 +90,7 @@ static void hear_notices(struct remote *remote, const struct line_record *record
     uint64_t cookie = is_own ? lane_cookie(member, lane, record->number) : 0;
     const struct notices notices = {record->bytes, (record->flags & FLAG_LOST) != 0};
     tell_missed_messages(remote);
+    node->noticing_group = member->spec->group;
     node_notices_tell(node, &notices, record->who, cookie != NODE_COOKIE_OWN ? cookie : 0);
     member_mirror_flush(member); /* the next notices may make the replies to waiters stale */
 }

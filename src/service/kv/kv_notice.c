@@ -91,7 +91,7 @@ void kv_notice_slots(struct kv *kv, uint32_t first_slot, uint32_t end_slot)
     uint8_t slots[SLOTS_NOTICE_SIZE];
     slots_notice_store(slots, &(struct slots_notice){transfer->role == TRANSFER_GIVES ? SLOTS_GIVEN : SLOTS_TAKEN,
                                                      first_slot, end_slot, transfer->number, transfer->partner});
-    if ((kv->telling.wanted & WANTS_KEYS) != 0)
+    if ((kv->telling.wanted & (WANTS_KEYS | WANTS_MESSAGES)) != 0)
         kv_notice(kv, NOTICE_FLUSHED, 0, span_of(slots, sizeof slots), (struct span){0});
 }
 

@@ -45,22 +45,45 @@ static void find_others_slots(const struct connection *subscriber, uint8_t other
     }
 }
 
-bool cluster_leaves_event(const struct connection *subscriber, struct span channel, struct span message)
+static bool gets_share(const struct connection *subscriber)
+{
+    return cluster_mode_of(subscriber) == CLIENT_MODE_CLUSTER && !config_of(subscriber->front)->sends_all_events;
+}
+
+static const struct cluster_front *present_share(const struct connection *subscriber)
 {
     struct front *front = subscriber->front;
-    struct span key;
-    if (cluster_mode_of(subscriber) != CLIENT_MODE_CLUSTER || config_of(front)->sends_all_events ||
-        !key_of_event(channel, message, &key))
-        return false;
     struct cluster_front *kept = cluster_of(front);
     int64_t leaders_ns = node_shard_leader_changed_ns(front->node);
     uint64_t group_changes = node_group_changes(front->node);
     if (front->now_ns >= kept->until_ns || leaders_ns != kept->leaders_ns || group_changes != kept->group_changes) {
-        find_others_slots(subscriber, kept->others_slots);
+        uint8_t others[sizeof kept->others_slots];
+        find_others_slots(subscriber, others);
+        kept->share_number += kept->share_number == 0 || memcmp(others, kept->others_slots, sizeof others) != 0;
+        memcpy(kept->others_slots, others, sizeof others);
         kept->until_ns = front->now_ns + KEPT_NS;
         kept->leaders_ns = leaders_ns;
         kept->group_changes = group_changes;
     }
+    return kept;
+}
+
+void cluster_note_subscriber(struct connection *subscriber)
+{
+    cluster_client_of(subscriber)->share_number = gets_share(subscriber) ? present_share(subscriber)->share_number : 0;
+}
+
+bool cluster_leaves_event(struct connection *subscriber, struct span channel, struct span message)
+{
+    struct span key;
+    if (!gets_share(subscriber) || !key_of_event(channel, message, &key))
+        return false;
+    const struct cluster_front *kept = present_share(subscriber);
+    struct cluster_client *client = cluster_client_of(subscriber);
+    if (client->share_number == 0) /* it was handed over, or the mode has changed */
+        client->share_number = kept->share_number;
+    if (client->share_number != kept->share_number)
+        connection_break(subscriber);
     uint32_t slot = slot_of_key(key);
-    return (kept->others_slots[slot / 8] >> slot % 8 & 1) != 0;
+    return subscriber->broken || (kept->others_slots[slot / 8] >> slot % 8 & 1) != 0;
 }

@@ -10,6 +10,7 @@ struct cluster_front {
     int64_t until_ns, leaders_ns;
     uint64_t group_changes;
     uint8_t others_slots[SLOT_COUNT / 8]; /* a bit each */
+    uint64_t share_number;                /* rises when those change */
 };
 
 static inline struct cluster_front *cluster_of(const struct front *front)
@@ -19,6 +20,7 @@ static inline struct cluster_front *cluster_of(const struct front *front)
 
 struct cluster_client {
     bool at_cluster_port;
+    uint64_t share_number;      /* since which it subscribes; 0: none */
     uint64_t bytes_at_last_key; /* with LACKS_HINT: bytes_in at its last command that had a key, */
     int64_t hinted_ns;          /* and the change among the nodes for which it last got a hint */
 };

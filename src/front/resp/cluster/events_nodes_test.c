@@ -96,6 +96,21 @@ static void the_masters_of_shards_share_the_events(void **state)
     expect_all_events_everywhere();
 }
 
+/* The nodes cannot agree on the moment from which another master sends an event. */
+static void a_subscriber_is_closed_when_its_share_changes(void **state)
+{
+    (void)state;
+    split_in_two();
+    subscribe_everywhere(CLIENT_MODE_CLUSTER);
+    struct connection *of_news = connect_to(3);
+    ask(of_news, "SUBSCRIBE news", "* :1");
+    write_promptly("SHARD.MERGE INTO 1");
+    pass(5000);
+    write_keys();
+    assert_true(subscribers[1]->ending + subscribers[2]->ending + subscribers[3]->ending >= 2);
+    assert_false(of_news->ending);
+}
+
 static void the_spare_master_sends_no_events(void **state)
 {
     (void)state;
@@ -118,6 +133,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(the_masters_of_shards_share_the_events, set_up_with_ports, tear_down),
+        cmocka_unit_test_setup_teardown(a_subscriber_is_closed_when_its_share_changes, set_up_with_ports, tear_down),
         cmocka_unit_test_setup_teardown(the_spare_master_sends_no_events, set_up_with_ports, tear_down),
         cmocka_unit_test_setup_teardown(one_subscription_hears_everything_in_the_other_modes, set_up_with_ports, tear_down),
     };

@@ -2,6 +2,7 @@
 #include "front/resp/core/front_check.h"
 
 #include "front/resp/core/front_parts.h"
+#include "front/resp/listen/listen_events.h"
 
 /* ---- the order of replies ---- */
 
@@ -60,7 +61,8 @@ static bool stall_will_end(const struct connection *connection)
         return connection_unanswered(connection) > 0;
     case STALL_BARRIER: /* a new listener also stops this way, until the shards send their notices */
         return connection_unanswered(connection) > 0 ||
-               (connection->listener != NULL && connection->front->listening.flow_until_ns > 0);
+               (connection->listener != NULL &&
+                (connection->front->listening.flow_until_ns > 0 || events_awaited_by(connection)));
     case STALL_OUTPUT:
         return connection_ahead(connection) > 0;
     case STALL_ROOM_READ:

@@ -7,6 +7,7 @@
 #include "front/resp/handover/handover.h"
 #include "front/resp/handover/handover_client.h"
 #include "front/resp/handover/handover_format.h"
+#include "front/resp/listen/listen_events.h"
 #include "node/capabilities.h"
 #include "node/remote/remote_marks.h"
 #include "service/directory/directory_shards.h"
@@ -132,6 +133,7 @@ bool handover_pack(struct front *front, const struct handover_host *host, struct
         return false;
     if (!front->handover.rests)
         listen_invalidate_all(front);
+    events_leave_process(front);
     packing.failed |= !set_marks(front);
     (void)packing_owner(&packing, front);
     packing_front(&packing, front);

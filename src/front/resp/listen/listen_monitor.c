@@ -125,8 +125,8 @@ static bool is_auxiliary(const struct command *command, const struct connection 
     if (command->op == OP_FUNCTION_LOAD && argument_next(&rest, &first) &&
         span_equal(first, span_string(LIBRARY_TRIAL)))
         return true;
-    if (asker == NULL)
-        return from_here && command->op == OP_SCRIPT_EXISTS; /* before an EVALSHA (shards/shard_scripts.c) */
+    if (asker == NULL) /* before an EVALSHA (shards/shard_scripts.c), or a subscription (listen_events.h) */
+        return from_here && (command->op == OP_SCRIPT_EXISTS || command->op == OP_DBSIZE);
     struct errand *errand = asker->errand;
     bool for_all_groups = command->op == OP_SCRIPT_SHOW ||
                           (command_by_op(command->op)->key_flags & (KEYS_OF_ALL_GROUPS | KEYS_OF_GROUPS_HERE)) != 0;

@@ -1,6 +1,7 @@
 /* From the notices of a delivery to those who listen (listening.h). Called inside node_turn and node_read_local, so it
  * hands nothing in, and leaves the front's shared buffers alone. */
 #include "front/resp/core/front_internal.h"
+#include "front/resp/listen/listen_events.h"
 #include "front/resp/listen/listen_split.h"
 #include "front/resp/memory/front_node_memory.h"
 #include "node/capabilities.h"
@@ -45,7 +46,7 @@ static void tell_in_order(struct front *front, struct span notices, struct conne
                 listen_subscribed(asker, &notice);
             break;
         case NOTICE_MESSAGE:
-            listen_message(front, &notice);
+            events_hear(front, &notice);
             break;
         case NOTICE_READ:
             if (asker != NULL)
@@ -56,10 +57,12 @@ static void tell_in_order(struct front *front, struct span notices, struct conne
             listen_invalidate(front, notice_argument(&notice, 0), notice.op == NOTICE_WRITTEN ? asker : NULL);
             break;
         case NOTICE_FLUSHED:
-            if (notice_argument(&notice, 0).size == SLOTS_NOTICE_SIZE)
+            if (notice_argument(&notice, 0).size == SLOTS_NOTICE_SIZE) {
                 listen_slots_moved(front, slots_notice_load(notice_argument(&notice, 0).data));
-            else if (!flushed)
+                events_hear(front, &notice);
+            } else if (!flushed) {
                 listen_invalidate_all(front);
+            }
             break;
         case NOTICE_COMMANDS_MISSED:
             cut_all(front, AUDIENCE_MONITORS);

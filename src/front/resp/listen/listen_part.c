@@ -9,6 +9,8 @@ static void turn(struct front *front)
     struct listening *listening = &front->listening;
     if (listening->pool.garbage != NULL)
         items_collect(&listening->pool, LISTENING_COLLECT_BYTES);
+    events_hold_turn(front);
+    events_round_turn(front);
     if (listening->flow_until_ns != 0)
         listen_flow_turn(front);
     listen_order_turn(front);
@@ -32,10 +34,11 @@ static bool init(struct front *front)
 static void free_state(struct front *front)
 {
     heap_free(front->heap, listen_of(front)->noted);
+    events_free(front);
     listening_free(front);
 }
 
-static int64_t next_ns(const struct front *front)
+static int64_t listeners_next_ns(const struct front *front)
 {
     const struct listening *listening = &front->listening;
     if (listen_keys_over(front))
@@ -43,6 +46,12 @@ static int64_t next_ns(const struct front *front)
     int64_t at_ns = front_earlier_ns(listening->flow_until_ns > 0 ? listening->flow_until_ns : INT64_MAX,
                                      listening->order.round_end_ns != 0 ? listening->order.round_end_ns : INT64_MAX);
     return front_earlier_ns(at_ns, listen_vouch_next_ns(front));
+}
+
+static int64_t next_ns(const struct front *front)
+{
+    return front_earlier_ns(listeners_next_ns(front),
+                            front_earlier_ns(events_hold_next_ns(front), events_round_next_ns(front)));
 }
 
 static enum front_outcome admit(struct front_call *call)
@@ -57,6 +66,8 @@ static enum front_outcome route(struct front_call *call)
 
 static bool is_idle(const struct front *front)
 {
+    if (listen_of(front)->events.held_count > 0 || listen_of(front)->events.phase != ROUND_NONE)
+        return false;
     const struct listening *listening = &front->listening;
     return front->door.notices_wanted == 0 && listen_of(front)->vouching.until_ns == 0 &&
            listening->pool.garbage == NULL && listening->flow_until_ns == 0 && listening->order.round_end_ns == 0 &&

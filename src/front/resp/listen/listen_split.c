@@ -35,7 +35,7 @@ void listen_split_answer(struct connection *asker, uint32_t sequence, uint32_t g
 /* Is it certain that no notice of the receiver for that slice has been heard yet? */
 static bool receiver_is_behind(const struct front *front, const struct slots_notice *notice)
 {
-    const struct kv_shard *copy = node_shard_as_told(front->node, notice->receiver);
+    const struct kv_shard *copy = node_shard_as_told(front->node, notice->partner);
     if (copy == NULL || copy->transfer.number != notice->transfer)
         return copy != NULL && copy->transfer.number < notice->transfer;
     return copy->transfer.role == TRANSFER_TAKES && copy->transfer.first_slot <= notice->first_slot &&

@@ -2,12 +2,16 @@
 #ifndef LOCKSTEP_FRONT_RESP_LISTEN_LISTEN_STATE_H
 #define LOCKSTEP_FRONT_RESP_LISTEN_LISTEN_STATE_H
 
+#include "front/resp/listen/listen_events.h"
+
 #include "front/resp/core/front_internal.h"
 #include "front/resp/listen/listen_vouch.h"
 #include "service/directory/directory.h"
 #include "service/kv/transfer/slots_notice.h"
 
 struct listen_front {
+    struct listen_events events;
+
     /* Of commands that are under way and make no notices (listen_unnoticed.h): */
     struct audience noted_keys;   /* those that they read, as long as they have not changed */
     struct noted_command **noted; /* by the place of the connection; NULL: it has none */
@@ -25,6 +29,7 @@ static inline struct listen_front *listen_of(const struct front *front)
 }
 
 struct listen_client {
+    struct events_client events;
     int64_t lags_ns; /* its unsent output has been above the soft limit since then; 0: it is not */
 };
 

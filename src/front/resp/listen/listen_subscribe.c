@@ -4,6 +4,7 @@
 #include "front/resp/groups/front_group.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/handover/handover_client.h"
+#include "front/resp/listen/listen_events.h"
 #include "front/resp/sentinel/sentinel.h"
 #include "front/resp/topics/topics.h"
 #include "node/node_members.h"
@@ -20,6 +21,8 @@ static bool would_miss(const struct front *front, unsigned kind, struct span nam
 void listen_subscribed(struct connection *asker, const struct command *notice)
 {
     struct span name = notice_argument(notice, 0), confirmation = notice_argument(notice, 1);
+    if (!listener_subscribes(asker))
+        cluster_note_subscriber(asker);
     if (notice->op == NOTICE_SUBSCRIBED && !rights_may_hear(asker, notice->flags, name))
         connection_break(asker); /* the right was taken away while the command was on its way */
     else if (notice->op == NOTICE_SUBSCRIBED && would_miss(asker->front, notice->flags, name))
@@ -114,7 +117,7 @@ bool front_may_subscribe(const struct front_call *call)
         listen_flow_holds(connection, AUDIENCE_SUBSCRIBERS))
         return false;
     if (connection_unanswered(connection) == 0 || listen_may_follow(connection, call->spec))
-        return front_may_submit(connection, 0, false);
+        return !events_hold_subscription(call) && front_may_submit(connection, 0, false);
     front_stall(connection, STALL_BARRIER);
     return false;
 }
