@@ -44,7 +44,8 @@
     FEATURE(limits) \
     FEATURE(isolation) \
     FEATURE(snapshots) \
-    FEATURE(founders)
+    FEATURE(founders) \
+    FEATURE(oversized)
 /* clang-format on */
 
 #endif

@@ -56,6 +56,7 @@ enum goal_kind {
     GOAL_GATHER,           /* the keys of a prefix are to be in one shard: the prefix, under its goal_number_of */
     GOAL_SCATTER,          /* the keys of that group's prefix are to return to the ordinary shards: any byte */
     GOAL_STOP,             /* the transfers up to that number are to end early: any byte */
+    GOAL_HALTED,           /* from LEVEL_STAYING_KEYS on: the first split was given up; any byte */
     GOAL_SITE_COPIES = 40, /* the replicas that are to hold that shard (balance/balance_site.c) */
 };
 

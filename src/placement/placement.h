@@ -119,6 +119,8 @@ struct placement_group {
     bool fresh;         /* its leader is so new that it should stay for now */
     bool pinned;        /* the operator has placed it, so it is not moved for the sake of evenness */
     bool has_busy_slot; /* most of its load is on one slot, as with one busy key, so a split would not spread it */
+    /* A new shard has had no room for its lowest slot, or for its highest. So it gives from its other edge. */
+    bool bottom_stays, top_stays;
     uint64_t bytes;
     uint64_t load; /* commands per second, averaged over several seconds */
 };
@@ -166,6 +168,7 @@ struct placement_goals {
     bool one_threshold;   /* for the laboratory: rules 5 and 6 have no margins */
     bool transfers;       /* false: nothing merges, and a shard splits by a second copy on each of its members */
     bool gathers;         /* a prefix that has no shard yet is to get one */
+    bool halted;          /* the first split was given up, so `default` keeps the slots that it has */
     uint32_t shards_min;  /* rule 7 leaves so many ordinary shards; 0: it merges none */
     uint32_t copies;      /* of each shard */
     uint32_t asked_k;     /* the failures that `default` is to survive */

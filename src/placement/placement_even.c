@@ -120,12 +120,9 @@ static void split_onto_others(struct work *work, const struct account *from)
         struct placement_group piece = {.members = largest->members, .bytes = placement_share(largest, slots)};
         if (!place_piece(work, &piece, from))
             continue;
-        transfer_in_turn(work, largest,
-                         (struct placement_step){.reason = PLACEMENT_NODE_FULL,
-                                                 .node = from->node->id,
-                                                 .slot = largest->end_slot - slots,
-                                                 .end_slot = largest->end_slot,
-                                                 .members = piece.members});
+        struct placement_step step = {.reason = PLACEMENT_NODE_FULL, .node = from->node->id, .members = piece.members};
+        transfer_choose_edge(largest, slots, &step);
+        transfer_in_turn(work, largest, step);
         return;
     }
 }

@@ -123,9 +123,10 @@ void split_if_overgrown(struct work *work, const struct placement_group *group)
         return;
     uint32_t cramped = cramped_member(work, group), middle = (group->first_slot + group->end_slot) / 2;
     enum placement_reason reason = large ? PLACEMENT_LARGE : PLACEMENT_HOT;
+    struct placement_step half = {.reason = reason};
+    transfer_choose_edge(group, group->end_slot - middle, &half);
     if (work->goals->transfers)
-        transfer_to_new_shard(work, group,
-                              (struct placement_step){.reason = reason, .slot = middle, .end_slot = group->end_slot});
+        transfer_to_new_shard(work, group, half);
     else if (cramped == 0)
         split_in_turn(work, group, reason, middle);
     else

@@ -67,6 +67,12 @@ void transfer_stop_if_cancelled(struct work *work, const struct placement_group 
 
 /* ---- splits ---- */
 
+void transfer_choose_edge(const struct placement_group *giver, uint32_t slots, struct placement_step *step)
+{
+    step->slot = giver->top_stays ? giver->first_slot : giver->end_slot - slots;
+    step->end_slot = step->slot + slots;
+}
+
 void transfer_to_new_shard(struct work *work, const struct placement_group *giver, struct placement_step step)
 {
     step.members = members_of_new_shard(work, giver, placement_bytes_of(giver, &step));
@@ -106,15 +112,28 @@ static uint32_t bottom_piece_end(const struct placement_cuts *cuts, const struct
     return chosen;
 }
 
-/* Once `default` has given some slots away, it gives all. */
+/* A transfer of all its slots would begin with the highest. */
+static void choose_piece_of_default(const struct placement_cuts *cuts, const struct placement_group *group,
+                                    struct placement_step *step)
+{
+    uint32_t top = top_piece(cuts, group);
+    if (group->bottom_stays)
+        step->slot = top != 0 ? top : group->first_slot;
+    else
+        step->end_slot = bottom_piece_end(cuts, group);
+    if (group->top_stays && step->end_slot == group->end_slot && step->end_slot - step->slot > 1)
+        step->end_slot--;
+}
+
+/* Once `default` has given some slots away, it gives all, unless the first split is given up. */
 void transfer_as_requested(struct work *work, const struct placement_group *group)
 {
     const struct placement_cuts *cuts = &work->goals->cuts;
     struct placement_step step = {
         .reason = PLACEMENT_REQUESTED, .slot = group->first_slot, .end_slot = group->end_slot};
-    bool has_begun = placement_is_halfway(group);
+    bool has_begun = placement_is_halfway(group) && !work->goals->halted;
     if (has_begun || (group->kind == PLACEMENT_UNSHARDED && placement_is_cut(cuts, 0)))
-        step.end_slot = bottom_piece_end(cuts, group);
+        choose_piece_of_default(cuts, group, &step);
     else if (!placement_is_ordinary(group) || (step.slot = top_piece(cuts, group)) == 0)
         return;
     if (work->groups_left > 0)

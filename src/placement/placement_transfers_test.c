@@ -66,6 +66,33 @@ static void calm_down(void)
         groups[i].calm = true;
 }
 
+static void a_large_shard_whose_highest_slot_must_stay_gives_its_lower_half(void **state)
+{
+    (void)state;
+    found(3, 1, 1);
+    shard(1);
+    fill(&groups[1], 3 * cluster.goals.split_bytes / 2);
+    groups[1].top_stays = true;
+    assert_int_equal(watch().splits, 1);
+    assert_true(groups[1].first_slot == SLOT_COUNT / 2 && groups[1].end_slot == SLOT_COUNT);
+}
+
+static void a_first_split_goes_on_at_the_other_edge_until_it_is_halted(void **state)
+{
+    (void)state;
+    found(3, 1, 1);
+    (void)placement_divide(&cluster, 0, SLOT_COUNT, 4);
+    fill(&groups[0], 1000 * MIB);
+    groups[0].bottom_stays = true;
+    assert_int_equal(placement_next(&cluster, heap, steps), 1);
+    assert_true(steps[0].slot == SLOT_COUNT / 4 * 3 && steps[0].end_slot == SLOT_COUNT);
+    placement_apply(&cluster, &steps[0]);
+    cluster.goals.cuts = (struct placement_cuts){0};
+    cluster.goals.halted = true;
+    (void)settle();
+    assert_int_equal(placement_slots(&groups[0]), SLOT_COUNT / 4 * 3);
+}
+
 static void a_full_cluster_spreads_over_new_nodes_and_moves_each_key_once(void **state)
 {
     (void)state;
@@ -288,6 +315,8 @@ static void any_request_is_fulfilled_or_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_large_shard_whose_highest_slot_must_stay_gives_its_lower_half),
+        cmocka_unit_test(a_first_split_goes_on_at_the_other_edge_until_it_is_halted),
         cmocka_unit_test(a_full_cluster_spreads_over_new_nodes_and_moves_each_key_once),
         cmocka_unit_test(the_first_split_is_finished_although_it_is_no_longer_wanted),
         cmocka_unit_test(a_shard_that_fills_its_nodes_splits_onto_others),

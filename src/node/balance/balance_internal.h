@@ -75,7 +75,10 @@ struct watch {
     int64_t held_back_ns;               /* until then */
     struct placement_transfer transfer; /* in which it was last seen to give, with the last trouble */
     struct key_prefix prefix;           /* of that transfer */
-    uint32_t slot_ops, slot_load;       /* the part of the figures `ops` and `load` that falls on one slot */
+    bool downward;                      /* likewise */
+    /* One more than the slot at the bottom, and at the top, for which a receiver had no room; 0: there is none. */
+    uint32_t stays[2];
+    uint32_t slot_ops, slot_load; /* the part of the figures `ops` and `load` that falls on one slot */
 };
 
 /* The keys in each range of slots, ascending by group (balance_totals.c). */

@@ -1,6 +1,7 @@
 /* Transfers as the input of placement, and as its steps (balance_internal.h). */
 #include <stdio.h>
 
+#include "contract/level.h"
 #include "node/balance/balance_internal.h"
 #include "node/node_copy.h"
 
@@ -88,6 +89,7 @@ void balance_describe_transfer_goals(const struct node *node, struct placement_g
     struct goal_entry goal;
     goals->transfers = node_has_transfers(node);
     goals->gathers = next_prefix(node).size > 0;
+    goals->halted = has_goal(node, GOAL_HALTED, 0);
     goals->shards_min = (uint32_t)node_balance_setting(node, BALANCE_MIN_SHARDS);
     for (uint64_t place = 0; node_goal_at(node, place, &goal); place++)
         if (goal.kind == GOAL_JOIN && goal.value.size == 4)
@@ -139,21 +141,62 @@ static bool join_at_edge(const struct placement_cuts *cuts, const struct placeme
     return put_goal(changes, GOAL_JOIN, first, span_of(value, sizeof value));
 }
 
-/* A request is given up if waiting would not help. Otherwise it goes on. */
+static uint32_t edge_slot(const struct placement_group *group, bool top)
+{
+    return top ? group->end_slot - 1 : group->first_slot;
+}
+
+static bool edge_stays(const struct watch *watch, const struct placement_group *group, bool top)
+{
+    return watch->stays[top] == edge_slot(group, top) + 1;
+}
+
+/* Notes the slot for which there was no room. False: the giver's other edge has failed too, so both are forgotten, and
+ * are tried again another time. */
+static bool leave_slot(struct watch *watch, const struct placement_group *giver)
+{
+    watch->stays[watch->downward] = edge_slot(giver, watch->downward) + 1;
+    if (!edge_stays(watch, giver, !watch->downward) && placement_slots(giver) > 1)
+        return true;
+    watch->stays[0] = watch->stays[1] = 0;
+    return false;
+}
+
+/* The prefixes that were to be gathered afterwards would wait for ever. */
+static bool halt_first_split(const struct node *node, struct buffer *changes)
+{
+    struct goal_entry goal;
+    bool good = put_goal(changes, GOAL_HALTED, 0, span_string("1"));
+    for (uint64_t place = 0; node_goal_at(node, place, &goal); place++)
+        good &= goal.kind != GOAL_GATHER || balance_delete_goal(changes, GOAL_GATHER, goal.number);
+    return good;
+}
+
+/* A request is given up if waiting would not help. Otherwise it goes on. The first split goes on from the other edge of
+ * `default`, since the slots that leave there may make room. */
 static bool mind_early_end(const struct node *node, const struct placement_cluster *cluster,
-                           const struct placement_group *giver, const struct watch *watch, struct buffer *changes)
+                           const struct placement_group *giver, struct watch *watch, struct buffer *changes)
 {
     const struct placement_transfer *transfer = &watch->transfer;
     const struct placement_goals *goals = &cluster->goals;
     bool splits = giver->kind == PLACEMENT_UNSHARDED || placement_is_cut(&goals->cuts, transfer->first_slot);
     bool merges = placement_is_cut(&goals->joins, transfer->first_slot) ||
                   placement_is_cut(&goals->joins, transfer->end_slot - 1);
-    if (!transfer->of_prefix && (transfer->trouble != PLACEMENT_LACKS_ROOM || !(splits || merges)))
+    bool lacks_room = !transfer->of_prefix && transfer->trouble == PLACEMENT_LACKS_ROOM;
+    bool has_other_edge = lacks_room && leave_slot(watch, giver);
+    bool is_first = giver->kind == PLACEMENT_UNSHARDED && member_level(node->members[0]) >= LEVEL_STAYING_KEYS;
+    if (is_first && has_other_edge)
+        return true;
+    if (!transfer->of_prefix && (!lacks_room || !(splits || merges)))
         return !splits || merges || join_at_edge(&goals->cuts, giver, transfer, changes);
     char text[PLACEMENT_TEXT_SIZE];
-    snprintf(text, sizeof text, "the transfer to shard-%u was given up, because %s", transfer->receiver,
-             placement_trouble_text(transfer->trouble));
+    int size = snprintf(text, sizeof text, "the transfer to shard-%u was given up, because %s", transfer->receiver,
+                        placement_trouble_text(transfer->trouble));
+    if (lacks_room)
+        snprintf(text + size, sizeof text - (size_t)size, " for slot %u%s", edge_slot(giver, watch->downward),
+                 is_first ? "; default keeps the slots that it has until you split again" : "");
     return put_goal(changes, GOAL_FAILURE, giver->number, span_string(text)) &&
+           (!is_first || halt_first_split(node, changes)) &&
            (transfer->of_prefix ? turn_prefix_back(node, giver, &watch->prefix, changes)
                                 : balance_drop_requests(node, giver, changes));
 }
@@ -179,7 +222,10 @@ bool balance_watch_transfers(struct node *node, struct placement_cluster *cluste
             watch->transfer = at->transfer;
             watch->transfer.trouble = at->transfer.trouble != PLACEMENT_NO_TROUBLE ? at->transfer.trouble : last;
             watch->prefix = listed->prefix;
+            watch->downward = listed->downward;
         }
+        at->bottom_stays = edge_stays(watch, at, false);
+        at->top_stays = edge_stays(watch, at, true);
         at->sheds |= at->transfer.number == 0 && watch->transferred_ns != 0 &&
                      node->now_ns - watch->transferred_ns < SHED_MS * NS_PER_MS;
         at->calm = calm_ns > 0 && node->now_ns - watch->busy_ns >= calm_ns;

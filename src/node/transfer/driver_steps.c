@@ -22,6 +22,7 @@ enum {
     REST_MS = 20,
     REST_DOUBLINGS = 6,
     HOPELESS_S = 30,
+    OVERSIZED_HOPELESS_S = 10, /* if there is no room for an oversized slot */
     EMPTY_MS = 2000, /* an emptied shard goes on refusing keys for so long, until all nodes route them elsewhere */
 };
 
@@ -121,6 +122,19 @@ static size_t piece_bytes(const struct drive *drive)
     return most != 0 && most < size ? most : size;
 }
 
+static bool lacks_room(const struct driver *driver)
+{
+    return driver->failures > 0 && strncmp(driver->trouble, "OOM", 3) == 0;
+}
+
+/* No transaction can hold all shards until a new one has its settings. They come with the first slice, so they must go
+ * alone if there is no room for that. */
+static bool must_found(const struct drive *drive)
+{
+    return drive->listed->receiver == drive->listed->number && drive->state->decided == 0 &&
+           !drive->driver->has_founded && lacks_room(drive->driver);
+}
+
 static void open_slice(const struct drive *drive)
 {
     struct driver *driver = drive->driver;
@@ -133,6 +147,10 @@ static void open_slice(const struct drive *drive)
     } else {
         driver->slice = (struct transfer_words){.attempt = drive->state->attempt + 1};
         outflow_choose(drive->kv, slice_bytes(drive), &driver->slice);
+        driver->is_oversized = driver->slice.bytes > slice_bytes(drive);
+        driver->founds = must_found(drive);
+        if (driver->founds)
+            driver->slice.bytes = 0;
         struct transfer_words words = driver->slice;
         words.count = driver->adopted;
         say(drive, driver->group, OP_TRANSFER_OPEN, words);
@@ -165,6 +183,9 @@ static void copy(const struct drive *drive)
     } else if (result == OUTFLOW_DONE && is_closed) {
         say(drive, drive->listed->receiver, OP_TRANSFER_SEAL, driver->slice);
         driver->stage = DRIVER_SAID_SEAL;
+    } else if (result == OUTFLOW_DONE && driver->awaited == 0 && driver->founds) {
+        driver->has_founded = true;
+        driver_reset(drive->node, driver);
     } else if (result == OUTFLOW_DONE && driver->awaited == 0) {
         say_close(drive, false);
         driver->stage = DRIVER_SAID_CLOSE;
@@ -244,9 +265,14 @@ static void say_adopt(const struct drive *drive)
     drive->driver->stage = DRIVER_SAID_ADOPT;
 }
 
+static int patience_s(const struct driver *driver)
+{
+    return driver->is_oversized && lacks_room(driver) ? OVERSIZED_HOPELESS_S : HOPELESS_S;
+}
+
 static bool is_hopeless(const struct drive *drive)
 {
-    return drive->node->now_ns - drive->driver->progress_ns > HOPELESS_S * NS_PER_S;
+    return drive->node->now_ns - drive->driver->progress_ns > patience_s(drive->driver) * NS_PER_S;
 }
 
 static void look_at_giver(const struct drive *drive)
@@ -272,7 +298,7 @@ static void look_at_giver(const struct drive *drive)
             (struct transfer_words){.count = driver->adopted, .first_slot = first_edge, .end_slot = first_edge});
     } else if (is_hopeless(drive)) {
         node_find(drive->node, "the transfer of keys from group %s ends early, after %d s without progress: %s",
-                  drive->member->spec->name, HOPELESS_S, driver->trouble);
+                  drive->member->spec->name, patience_s(driver), driver->trouble);
         note_progress(drive);
         say(drive, 0, OP_TRANSFER_LIST, (struct transfer_words){.verb = TRANSFER_VERB_STOP});
     } else if (!has_begun) {
@@ -352,11 +378,14 @@ static void go_on(const struct drive *drive)
         return;
     case DRIVER_SAID_RESERVE:
         if (repeats && (is_hopeless(drive) || drive->listed->stops)) {
-            driver_fail(driver, span_string("TRYAGAIN the receiving shard is not ready"));
+            driver_fail(driver, span_string(lacks_room(driver) ? "OOM the receiving shard still waits for memory"
+                                                               : "TRYAGAIN the receiving shard is not ready"));
         } else if (repeats) {
             say(drive, drive->listed->receiver, OP_TRANSFER_RESERVE, driver->slice);
         } else {
             outflow_begin_slice(drive->kv);
+            if (driver->founds)
+                outflow_skip_keys(drive->kv);
             driver->stage = DRIVER_COPIES;
             copy(drive);
         }

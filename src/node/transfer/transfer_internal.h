@@ -45,6 +45,9 @@ struct driver {
 
     uint32_t number; /* of the transfer that the rest is about */
     bool is_taken;   /* the receiver has noted it */
+    bool founds;     /* the attempt only gives a new shard its settings and functions */
+    bool has_founded;
+    bool is_oversized; /* the slice is one slot, and larger than a slice should be */
     uint64_t adopted;
     struct transfer_words slice; /* the attempt, its slots and bytes, and the pieces so far */
     uint64_t failures;           /* in a row */

@@ -1,23 +1,12 @@
 /* Measuring prefixes (prefix_sizes.h). */
 #include "tools/shards/prefix_sizes.h"
 
-#include <stdio.h>
-#include <unistd.h>
-
-#include "base/time.h"
-#include "contract/tool_name.h"
-#include "host/real/clock.h"
-#include "service/kv/kv.h"
-
-enum { ANSWER_MS = 10000, TELL_S = 2, ATTEMPTS = 3, AGAIN_US = 500000, NUMBER_SIZE = 24 };
+#include "tools/shards/key_scan.h"
 
 struct measuring {
-    struct cluster_link link;
     struct prefix_size *sizes;
     size_t count;
     double bytes_max;
-    unsigned long long scanned;
-    int64_t tell_ns;
 };
 
 static bool is_open(const struct measuring *work, const struct prefix_size *size)
@@ -25,24 +14,27 @@ static bool is_open(const struct measuring *work, const struct prefix_size *size
     return size->bytes <= work->bytes_max;
 }
 
-static bool any_is_open(const struct measuring *work)
+static bool any_is_open(const void *context)
 {
+    const struct measuring *work = context;
     for (size_t i = 0; i < work->count; i++)
         if (is_open(work, &work->sizes[i]))
             return true;
     return false;
 }
 
-static bool is_wanted(const struct measuring *work, struct span key)
+static bool is_wanted(const void *context, struct span key)
 {
+    const struct measuring *work = context;
     for (size_t i = 0; i < work->count; i++)
         if (is_open(work, &work->sizes[i]) && key_prefix_claims(&work->sizes[i].prefix, key))
             return true;
     return false;
 }
 
-static void add_key(struct measuring *work, struct span key, int64_t bytes)
+static void add_key(void *context, struct span key, int64_t bytes)
 {
+    const struct measuring *work = context;
     for (struct prefix_size *at = work->sizes; at < work->sizes + work->count; at++)
         if (key_prefix_claims(&at->prefix, key)) {
             at->keys++;
@@ -50,109 +42,17 @@ static void add_key(struct measuring *work, struct span key, int64_t bytes)
         }
 }
 
-/* Moves the keys that are to be measured to the front, and returns their number. */
-static size_t choose_keys(const struct measuring *work, struct resp_value *keys)
+static void forget_keys(void *context)
 {
-    size_t chosen = 0;
-    for (struct resp_value *at = keys->items; at < keys->items + keys->count; at++)
-        if (at->text != NULL && is_wanted(work, span_of(at->text, at->size))) {
-            struct resp_value key = *at;
-            *at = keys->items[chosen];
-            keys->items[chosen++] = key;
-        }
-    return chosen;
-}
-
-static enum cluster_outcome measure_keys(struct measuring *work, struct resp_value *keys)
-{
-    struct resp_client *client = work->link.client;
-    size_t chosen = choose_keys(work, keys);
-    int status = 0;
-    for (size_t i = 0; i < chosen && status == 0; i++)
-        status = resp_client_append(client, 3, (const char *const[]){"MEMORY", "USAGE", keys->items[i].text},
-                                    (const size_t[]){strlen("MEMORY"), strlen("USAGE"), keys->items[i].size});
-    status = status == 0 ? resp_client_flush(client) : status;
-    for (size_t i = 0; i < chosen && status == 0; i++) {
-        struct resp_value usage;
-        if ((status = resp_client_read(client, &usage)) != 0)
-            break;
-        enum cluster_outcome outcome = cluster_judge(&work->link, &usage);
-        if (usage.type == ':') /* otherwise the key has gone meanwhile */
-            add_key(work, span_of(keys->items[i].text, keys->items[i].size), usage.integer);
-        resp_value_free(&usage);
-        if (outcome != CLUSTER_OK)
-            return outcome;
-    }
-    return status == 0 ? CLUSTER_OK : cluster_break_off(&work->link, status);
-}
-
-static enum cluster_outcome measure_page(struct measuring *work, char cursor[NUMBER_SIZE])
-{
-    struct resp_value page;
-    enum cluster_outcome outcome = cluster_ask(&work->link, (const char *const[]){"SCAN", cursor, "COUNT", "500", NULL},
-                                               &page);
-    if (outcome != CLUSTER_OK)
-        return outcome;
-    if (page.count == 2 && page.items[0].text != NULL) {
-        snprintf(cursor, NUMBER_SIZE, "%s", page.items[0].text);
-        work->scanned += page.items[1].count;
-        outcome = page.items[1].count > 0 ? measure_keys(work, &page.items[1]) : CLUSTER_OK;
-    } else {
-        outcome = cluster_fail(&work->link, CLUSTER_REFUSED, "the reply to SCAN has no cursor");
-    }
-    resp_value_free(&page);
-    if (clock_monotone_ns() >= work->tell_ns) {
-        fprintf(stderr, "lockstep shard: measuring prefixes; keys scanned: %llu\n", work->scanned);
-        work->tell_ns = clock_monotone_ns() + TELL_S * NS_PER_S;
-    }
-    return outcome;
-}
-
-static enum cluster_outcome tell(struct measuring *work, const char *const *words)
-{
-    struct resp_value answer;
-    enum cluster_outcome outcome = cluster_ask(&work->link, words, &answer);
-    resp_value_free(&answer);
-    return outcome;
-}
-
-static enum cluster_outcome measure_database(struct measuring *work, uint32_t db)
-{
-    char number[NUMBER_SIZE], cursor[NUMBER_SIZE] = "0";
-    snprintf(number, sizeof number, "%u", db);
-    enum cluster_outcome outcome = tell(work, (const char *const[]){"SELECT", number, NULL});
-    while (outcome == CLUSTER_OK && any_is_open(work)) {
-        outcome = measure_page(work, cursor);
-        if (strcmp(cursor, "0") == 0)
-            break;
-    }
-    return outcome;
-}
-
-/* With a tool's name, the connection sees all keys on a port in cluster mode too. */
-static enum cluster_outcome measure_all(struct measuring *work)
-{
+    const struct measuring *work = context;
     for (size_t i = 0; i < work->count; i++)
         work->sizes[i].keys = work->sizes[i].bytes = 0;
-    work->scanned = 0;
-    enum cluster_outcome outcome = tell(work, (const char *const[]){"CLIENT", "SETNAME", TOOL_CONNECTION_NAME, NULL});
-    for (uint32_t db = 0; db < KV_DATABASES && outcome == CLUSTER_OK; db++)
-        outcome = measure_database(work, db);
-    cluster_close(&work->link);
-    return outcome;
 }
 
 bool prefix_sizes_measure(const char *address, struct prefix_size *sizes, size_t count, double bytes_max,
                           char why[CLUSTER_WHY_SIZE])
 {
-    struct measuring work = {
-        .sizes = sizes, .count = count, .bytes_max = bytes_max, .tell_ns = clock_monotone_ns() + TELL_S * NS_PER_S};
-    cluster_link_init(&work.link, cluster_login_of_process(ANSWER_MS), address);
-    enum cluster_outcome outcome = measure_all(&work);
-    for (int attempt = 1; attempt < ATTEMPTS && cluster_may_pass(outcome); attempt++) {
-        usleep(AGAIN_US);
-        outcome = measure_all(&work);
-    }
-    snprintf(why, CLUSTER_WHY_SIZE, "%s", work.link.why);
-    return outcome == CLUSTER_OK;
+    struct measuring work = {sizes, count, bytes_max};
+    const struct key_scan scan = {"measuring prefixes", &work, forget_keys, add_key, is_wanted, any_is_open};
+    return key_scan_run(address, &scan, why);
 }

@@ -1,5 +1,5 @@
-/* How much memory do the keys of some prefixes take? The tool scans all databases in small steps, so no node is held.
- * A sample would not do, because most of a job queue may be in one list. */
+/* How much memory do the keys of some prefixes take? All keys are scanned (key_scan.h). A sample would not do, because
+ * most of a job queue may be in one list. */
 #ifndef LOCKSTEP_CLI_SHARDS_PREFIX_SIZES_H
 #define LOCKSTEP_CLI_SHARDS_PREFIX_SIZES_H
 

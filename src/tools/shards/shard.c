@@ -7,6 +7,7 @@
 #include "base/time.h"
 #include "tools/cli.h"
 #include "tools/reach_options.h"
+#include "tools/shards/large_slots.h"
 #include "tools/shards/prefix_plan.h"
 #include "tools/shards/repair.h"
 #include "tools/shards/shard_client.h"
@@ -119,7 +120,12 @@ static bool show(const struct wish *wish, const char *command, const char *word,
 
 static bool await(struct wish *wish)
 {
-    return shard_await(&wish->client) && show(wish, "SHARD.LIST", NULL, print_list);
+    if (shard_await(&wish->client))
+        return show(wish, "SHARD.LIST", NULL, print_list);
+    json_t *slots = wish->client.lacked_room ? large_slots_find(&wish->client) : NULL;
+    large_slots_print(stderr, slots);
+    json_decref(slots);
+    return false;
 }
 
 static bool change(struct wish *wish, const char *const *words)
@@ -157,8 +163,8 @@ static bool has_moved(const struct wish *wish, const char *name, const char *fro
         usleep(LOOK_US);
     }
     fprintf(stderr,
-            "lockstep shard: node %s %s copy of %s. Another request may have replaced or undone this move; look at "
-            "`lockstep shard list` before you repeat it.\n",
+            "lockstep shard: node %s %s copy of %s. Another request has replaced or undone this move; "
+            "`lockstep shard list` shows where the copies are now.\n",
             arrived ? from : to, arrived ? "still has a" : "has no", name);
     return false;
 }
@@ -180,7 +186,20 @@ static bool change_once(struct wish *wish, const char *const *words)
 static void print_split(const json_t *split)
 {
     prefix_plan_print(stdout, figure_at(split, "prefixes"), true);
+    large_slots_print(stdout, figure_at(split, "large_slots"));
     print_steps(figure_at(split, "steps"));
+}
+
+/* A first split that is sure to stop halfway is better not begun. */
+static bool first_split_may_begin(const struct shard_client *client)
+{
+    json_t *shards = shard_ask(client, (const char *const[]){"SHARD.LIST", NULL});
+    json_t *slots = shards != NULL && json_array_size(shards) == 0 ? large_slots_find(client) : NULL;
+    bool may_begin = shards != NULL && !large_slots_stop_split(slots);
+    large_slots_print(stderr, slots);
+    json_decref(slots);
+    json_decref(shards);
+    return may_begin;
 }
 
 /* `name` is NULL for all slots. Only the first split has prefixes in its plan. */
@@ -197,9 +216,14 @@ static bool split(struct wish *wish, const char *name)
     if (wish->dry_run && steps == NULL)
         return false;
     bool may_be_first = name == NULL || strcmp(name, "default") == 0;
+    if (may_be_first && !wish->dry_run && !first_split_may_begin(client))
+        return false;
     json_t *plan = may_be_first && !wish->no_together ? prefix_plan_make(client, shards) : json_array();
     if (wish->dry_run)
-        return print_reply(wish, json_pack("{s:o, s:o}", "prefixes", plan, "steps", steps), print_split);
+        return print_reply(
+            wish,
+            json_pack("{s:o, s:o, s:o}", "prefixes", plan, "large_slots", large_slots_find(client), "steps", steps),
+            print_split);
     bool is_stored = (name != NULL ? shard_tell_once : shard_tell)(client, words);
     if (is_stored) {
         prefix_plan_carry_out(client, plan);

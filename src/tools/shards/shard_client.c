@@ -10,6 +10,7 @@
 #include "admin/cluster.h"
 #include "admin/figures.h"
 #include "host/real/clock.h"
+#include "placement/placement.h"
 
 enum { ANSWER_MS = 5000, PATIENCE_S = 10, LOOK_US = 100000, CALM_LOOKS = 4, TELL_MS = 1000 };
 
@@ -93,7 +94,9 @@ static json_t *ask(const struct shard_client *client, const char *const *words, 
                 outcome == CLUSTER_REFUSED && cluster_error_is(&link, "ERR ") ? link.error + 4 : link.why,
                 silent ? CLUSTER_TIMEOUT_ADVICE : "");
     if (once && in_doubt)
-        fputs("The cluster may have stored the request. Look at `lockstep shard list` before you repeat it.\n", stderr);
+        fputs("The cluster may have stored the request, or may yet store it. A repeated split of one shard could split "
+              "it twice; `split --into N` and `merge --into N` for all shards are safe to repeat.\n",
+              stderr);
     return reply;
 }
 
@@ -135,11 +138,14 @@ static void find_others(struct shard_client *client)
     json_decref(reply);
 }
 
-static size_t print_failures(const struct shard_client *client, const json_t *status)
+static size_t print_failures(struct shard_client *client, const json_t *status)
 {
     const json_t *list = json_object_get(status, "failures");
-    for (size_t i = 0; i < json_array_size(list); i++)
-        fprintf(stderr, "lockstep %s: %s\n", client->command, json_string_value(json_array_get(list, i)));
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const char *text = json_string_value(json_array_get(list, i));
+        fprintf(stderr, "lockstep %s: %s\n", client->command, text);
+        client->lacked_room |= text != NULL && strstr(text, placement_trouble_text(PLACEMENT_LACKS_ROOM)) != NULL;
+    }
     return json_array_size(list);
 }
 

@@ -14,6 +14,7 @@ struct shard_client {
     bool doubts_port;      /* no node has answered at `addresses` before, so silence may mean a wrong port */
     bool (*goes_on)(void *context); /* NULL, or called at each look of shard_await, which fails silently on false */
     void *context;
+    bool lacked_room;  /* shard_await has seen a transfer given up for that reason */
     char others[2048]; /* more nodes to ask, which shard_await finds */
 };
 

@@ -38,20 +38,15 @@ static void free_state(struct front *front)
     listening_free(front);
 }
 
-static int64_t listeners_next_ns(const struct front *front)
+static int64_t next_ns(const struct front *front)
 {
     const struct listening *listening = &front->listening;
     if (listen_keys_over(front))
         return front->now_ns;
     int64_t at_ns = front_earlier_ns(listening->flow_until_ns > 0 ? listening->flow_until_ns : INT64_MAX,
                                      listening->order.round_end_ns != 0 ? listening->order.round_end_ns : INT64_MAX);
+    at_ns = front_earlier_ns(at_ns, front_earlier_ns(events_hold_next_ns(front), events_round_next_ns(front)));
     return front_earlier_ns(at_ns, listen_vouch_next_ns(front));
-}
-
-static int64_t next_ns(const struct front *front)
-{
-    return front_earlier_ns(listeners_next_ns(front),
-                            front_earlier_ns(events_hold_next_ns(front), events_round_next_ns(front)));
 }
 
 static enum front_outcome admit(struct front_call *call)

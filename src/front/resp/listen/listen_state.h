@@ -2,9 +2,8 @@
 #ifndef LOCKSTEP_FRONT_RESP_LISTEN_LISTEN_STATE_H
 #define LOCKSTEP_FRONT_RESP_LISTEN_LISTEN_STATE_H
 
-#include "front/resp/listen/listen_events.h"
-
 #include "front/resp/core/front_internal.h"
+#include "front/resp/listen/listen_events.h"
 #include "front/resp/listen/listen_vouch.h"
 #include "service/directory/directory.h"
 #include "service/kv/transfer/slots_notice.h"

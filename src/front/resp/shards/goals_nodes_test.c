@@ -198,6 +198,70 @@ static void a_split_without_room_is_given_up(void **state)
     ask(admin, "STRLEN a", ":900001");
 }
 
+static uint32_t slots_of_default(void)
+{
+    const struct directory_shard *own = &node_directory(node_at(1))->first;
+    return own->end_slot - own->first_slot;
+}
+
+static void expect_working_cluster(struct connection *admin)
+{
+    send_to(admin, "CONFIG SET maxmemory-policy volatile-lru;SELECT 1;FLUSHDB;SELECT 0");
+    pass(2500);
+    hears(admin, "+OK +OK +OK +OK");
+    ask(admin, "MSET b 1 {a}b 2", "+OK");
+    ask(admin, "STRLEN a", ":900001");
+}
+
+static void a_first_split_leaves_a_slot_that_does_not_fit_twice(void **state)
+{
+    (void)state;
+    found();
+    struct connection *admin = connect_to(1);
+    fill_nodes(admin);
+    ask(admin, "SHARD.SPLIT INTO 2", "+OK");
+    pass(40000);
+    ask(admin, "SHARD.STATUS", "*pending :0 *no room for slot 15495; default keeps*");
+    assert_int_equal(slots_of_default(), 1);
+    expect_working_cluster(admin);
+    ask(admin, "SHARD.MERGE INTO 1", "-ERR the first split was given up*");
+    ask(admin, "DEL a;SHARD.SPLIT default", ":1 +OK");
+    pass(5000);
+    assert_int_equal(slots_of_default(), 0);
+    ask(admin, "MGET b {a}b", "\\*2 $1 1 $1 2");
+}
+
+static void a_first_split_without_room_holds_nothing_up_and_can_be_cancelled(void **state)
+{
+    (void)state;
+    found();
+    struct connection *admin = connect_to(1);
+    fill_nodes(admin);
+    ask(admin, "SHARD.SPLIT INTO 2", "+OK");
+    pass(5000);
+    ask(admin, "SHARD.STATUS", "*have no room*");
+    expect_working_cluster(admin);
+    ask(admin, "SHARD.CANCEL", "+OK");
+    pass(5000);
+    ask(admin, "SHARD.STATUS", "*pending :0 *were cancelled*");
+    assert_int_equal(slots_of_default(), 15496);
+    expect_working_cluster(admin);
+}
+
+/* The first slice brings a new shard its settings, but here that is the large slot. */
+static void a_new_shard_that_gets_no_slot_holds_nothing_up(void **state)
+{
+    (void)state;
+    struct connection *admin = found_paused();
+    fill_nodes(admin);
+    ask(admin, "SHARD.SPLIT INTO 2", "+OK");
+    pass(20000);
+    ask(admin, "SHARD.SPLIT shard-1", "+OK");
+    pass(4000);
+    ask(admin, "SHARD.STATUS", "* 0 % done, but the receiver's nodes have no room*");
+    expect_working_cluster(admin);
+}
+
 static void below_the_level_of_transfers_a_split_copies_the_shard_or_is_refused(void **state)
 {
     (void)state;
@@ -233,6 +297,9 @@ int main(void)
         cmocka_unit_test_teardown(nor_at_one_that_has_just_caught_up, tear_down),
         cmocka_unit_test_teardown(a_cancelled_split_stops_its_transfer, tear_down),
         cmocka_unit_test_teardown(a_split_without_room_is_given_up, tear_down),
+        cmocka_unit_test_teardown(a_first_split_leaves_a_slot_that_does_not_fit_twice, tear_down),
+        cmocka_unit_test_teardown(a_first_split_without_room_holds_nothing_up_and_can_be_cancelled, tear_down),
+        cmocka_unit_test_teardown(a_new_shard_that_gets_no_slot_holds_nothing_up, tear_down),
         cmocka_unit_test_teardown(below_the_level_of_transfers_a_split_copies_the_shard_or_is_refused, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -122,7 +122,7 @@ static bool drain(struct shard_request *request)
     struct placement_node *node = read_node(request, 1);
     if (node == NULL || words == 3)
         return node != NULL && shard_put(request, GOAL_DRAIN, node->id, "", 0);
-    if (cluster->groups[0].kind == PLACEMENT_UNSHARDED)
+    if (cluster->groups[0].kind == PLACEMENT_UNSHARDED && !placement_is_halfway(&cluster->groups[0]))
         return shard_refuse(request,
                             "ERR the cluster has no shards to move away; `lockstep member remove` takes a node out");
     node->draining = true;

@@ -1,6 +1,7 @@
 /* SHARD.LIST, SHARD.STATUS and the dry run (shards.h). They ask no group, so they work without a quorum. */
 #include "front/resp/core/front_text.h"
 #include "front/resp/shards/shards.h"
+#include "node/node_maxmemory.h"
 #include "node/node_totals.h"
 #include "service/directory/directory_transfers.h"
 
@@ -144,6 +145,18 @@ static uint32_t unfinished(const struct front *front, const struct placement_clu
     return count + (balances && !node_figures_are_whole(front->node));
 }
 
+/* The most that a moving slot may take at the fullest node. Without shards the nodes report nothing, but each has all
+ * the data. */
+static void put_room(const struct front *front, const struct placement_cluster *cluster, struct buffer *out)
+{
+    uint64_t share = node_shares(front->node, 0).group_bytes, most = share + share / TRANSFER_LOAN_PARTS;
+    uint64_t used = node_directory(front->node)->sharded ? 0 : node_data_bytes(front->node);
+    for (const struct placement_node *at = cluster->nodes; at < cluster->nodes + cluster->node_count; at++)
+        used = !at->is_replica && at->used_bytes > used ? at->used_bytes : used;
+    put_number(out, "fullest_bytes", used);
+    put_number(out, "slot_room", share == 0 || most > INT64_MAX ? INT64_MAX : most > used ? most - used : 0);
+}
+
 bool shard_reply_status(struct front *front, struct placement_cluster *cluster, struct buffer *out)
 {
     struct sentences next = {front, {.heap = front->heap}, 0}, running = next, obstacles = next, failures = next;
@@ -162,11 +175,12 @@ bool shard_reply_status(struct front *front, struct placement_cluster *cluster, 
     for (uint64_t place = 0; node_goal_at(front->node, place, &goal); place++)
         if (goal.kind == GOAL_FAILURE)
             add_sentence(&failures, goal.number, goal.value);
-    (void)reply_map(out, 14);
+    (void)reply_map(out, 16);
     put_number(out, "automatic", cluster->goals.automatic);
     for (const struct shard_setting *at = shard_settings; at->name != NULL; at++)
         put_number(out, at->name, node_balance_setting(front->node, at->setting));
     put_number(out, "pending", running.count + next.count + unfinished(front, cluster));
+    put_room(front, cluster, out);
     bool good = put_sentences(out, "running", &running);
     good &= put_sentences(out, "next", &next);
     good &= put_sentences(out, "obstacles", &obstacles);

@@ -1,5 +1,6 @@
 /* The commands that change which shard has which keys (shard_request.h). They judge a request by the shards as those
  * will be when the running transfers have ended. */
+#include "contract/level.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/groups/front_group.h"
 #include "front/resp/shards/shard_request.h"
@@ -29,6 +30,17 @@ static bool has_transfers(struct shard_request *request)
                request,
                "ERR that needs level %d; upgrade all nodes, and run `lockstep level raise` if one of them holds the level back",
                LEVEL_TRANSFERS);
+}
+
+static bool is_halted(const struct placement_cluster *cluster)
+{
+    return cluster->goals.halted && placement_is_halfway(&cluster->groups[0]);
+}
+
+static bool refuse_as_halted(struct shard_request *request)
+{
+    return shard_refuse(request, "ERR the first split was given up, so the group default still has slots; finish it "
+                                 "with `lockstep shard split default`");
 }
 
 static const struct placement_group *ordinary_named(struct shard_request *request, uint32_t place)
@@ -78,7 +90,7 @@ bool shard_split(struct shard_request *request)
     if (count > placement_slots(shard))
         return shard_refuse(request, "ERR each shard needs a slot, and that one has only %u", placement_slots(shard));
     uint32_t before = placement_divide(cluster, shard->first_slot, shard->end_slot, (uint32_t)count);
-    if (before > count)
+    if (before > count && !(whole && is_halted(cluster)))
         return shard_refuse(
             request, "ERR those slots are in %u shards already, or soon will be; `lockstep shard merge` makes fewer",
             before);
@@ -87,7 +99,8 @@ bool shard_split(struct shard_request *request)
         return shard_refuse(request, "ERR a cluster has at most %d shards and other groups together",
                             DIRECTORY_GROUPS_MAX);
     bool good = (!whole || (exclude_rivals(request) && shard_delete_all(request, GOAL_JOIN))) &&
-                shard_delete_all(request, GOAL_FAILURE);
+                shard_delete_all(request, GOAL_FAILURE) && (!whole || shard_delete_all(request, GOAL_HALTED));
+    cluster->goals.halted &= !whole;
     for (uint32_t slot = shard->first_slot; slot < shard->end_slot && good; slot++)
         good = !placement_is_cut(&cluster->goals.cuts, slot) || shard_put(request, GOAL_CUT, slot, "1", 1);
     return good && shard_put(request, GOAL_SPLIT_MARK, 0, "1", 1) &&
@@ -173,6 +186,8 @@ bool shard_merge(struct shard_request *request)
     struct placement_cluster *cluster = &request->cluster;
     if (!has_transfers(request))
         return false;
+    if (is_halted(cluster))
+        return refuse_as_halted(request);
     if (cluster->groups[0].kind == PLACEMENT_UNSHARDED)
         return shard_refuse(request, "ERR the cluster has no shards yet, or its first split has not ended");
     placement_finish_transfers(cluster);
@@ -238,6 +253,8 @@ bool shard_together(struct shard_request *request)
     const struct key_prefix prefix = key_prefix_of(bytes);
     if (request->call->words.count > 2)
         return shard_refuse(request, "ERR syntax error; it is SHARD.TOGETHER prefix [DRYRUN]");
+    if (is_halted(&request->cluster))
+        return refuse_as_halted(request);
     if (!has_transfers(request) || !may_be_prefix(request, bytes) || !fits_among_others(request, bytes))
         return false;
     const struct directory_group *owner = directory_owner(directory, bytes),
@@ -291,12 +308,19 @@ static bool keep_present_shards(struct shard_request *request)
            shard_put_number(request, GOAL_SETTING, BALANCE_MIN_SHARDS, count);
 }
 
+static bool halt_first_split(struct shard_request *request)
+{
+    struct node_group_status first;
+    return request->cluster.groups[0].kind != PLACEMENT_UNSHARDED || !node_group_status(request->node, 0, &first) ||
+           first.level < LEVEL_STAYING_KEYS || shard_put(request, GOAL_HALTED, 0, "1", 1);
+}
+
 /* The failure is for the commands that wait. */
 bool shard_cancel(struct shard_request *request)
 {
     static const char text[] = "the pending splits, merges and prefixes were cancelled";
     const struct directory *directory = node_directory(request->node);
-    return keep_present_shards(request) && shard_delete_all(request, GOAL_CUT) &&
+    return keep_present_shards(request) && halt_first_split(request) && shard_delete_all(request, GOAL_CUT) &&
            shard_delete_all(request, GOAL_JOIN) && shard_delete_all(request, GOAL_GATHER) &&
            shard_delete_all(request, GOAL_SCATTER) &&
            (directory->transfer_count == 0 || shard_put(request, GOAL_STOP, directory->latest_transfer, "1", 1)) &&

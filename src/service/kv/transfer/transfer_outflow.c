@@ -222,6 +222,14 @@ void outflow_begin_slice(struct kv *kv)
     flow->pass_due = UINT64_MAX;
 }
 
+void outflow_skip_keys(struct kv *kv)
+{
+    if (kv->outflow == NULL)
+        return;
+    kv->outflow->slot = kv->shard.transfer.slice_end;
+    kv->outflow->pass_due = 0;
+}
+
 /* ---- records ---- */
 
 static void put(struct outflow *flow, struct buffer *out, const void *bytes, size_t size)

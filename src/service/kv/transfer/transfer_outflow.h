@@ -22,6 +22,8 @@ enum outflow_result outflow_prepare(struct kv *kv);
 void outflow_choose(const struct kv *kv, uint64_t bytes, struct transfer_words *out);
 /* Begins to read the slice of the attempt that the state has. */
 void outflow_begin_slice(struct kv *kv);
+/* After that: the first pass is to send only the settings, scripts and functions. The attempt must then be given up. */
+void outflow_skip_keys(struct kv *kv);
 /* Gives the next piece, of at most `size` bytes, which is valid until the next call. OUTFLOW_DONE: all keys have been
  * sent as they are now, or, with `first_pass`, as they were at some time. */
 enum outflow_result outflow_read(struct kv *kv, size_t size, bool first_pass, struct span *out);

@@ -18,6 +18,9 @@ enum slice_phase {
     SLICE_SEALED, /* the giver may have decided */
 };
 
+/* A receiver may pass its bound by this part of a node's memory for data. */
+enum { TRANSFER_LOAN_PARTS = 16 };
+
 struct kv_transfer {
     uint32_t number; /* 0: the shard has never been in one */
     enum transfer_role role;

@@ -18,10 +18,9 @@ void kv_transfer_take(struct kv_call *call)
  * pass its bound by a little. That comes out of the memory which a node grants to no group. */
 static bool fits(const struct kv *kv, uint64_t bytes)
 {
-    enum { LOAN_PARTS = 16 };
     const struct service_memory *memory = &kv->memory;
     return bytes <= kv->admitted_max && kv->bytes + bytes <= kv->admitted_max &&
-           (memory->share == 0 || kv->bytes + bytes <= memory->bound + memory->share / LOAN_PARTS);
+           (memory->share == 0 || kv->bytes + bytes <= memory->bound + memory->share / TRANSFER_LOAN_PARTS);
 }
 
 /* Asks the nodes for a bound with room for so many bytes more. False: they have refused that just now. */
