@@ -55,7 +55,7 @@ class Failures(unittest.TestCase):
         until("it is alone", lambda: len(dig(ports[second], "node.lockstep", "SRV").data) == 1)
         self.assertEqual(instances(second), ["82"])
         self.assertRegex(self.first_complaint(second.port), "no quorum.*lockstep status.*trying again")
-        until("it vouches for its names no more", lambda: dig(ports[second], "web.service.lockstep").status == "SERVFAIL")
+        until("it vouches no more", lambda: dig(ports[second], "web.service.lockstep").status == "SERVFAIL")
 
     def start_node(self, port, *options):
         root = self.enterContext(tempfile.TemporaryDirectory())
