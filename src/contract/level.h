@@ -23,7 +23,9 @@
  *       memory; large work goes in steps; MQTT sessions have owners; routes pass on whatever a function returns;
  *       keys move between running shards by transfers; scripts may use the keys of any shards; an incremental
  *       checkpoint leaves the unchanged parts of large values to its base
- *  12   the names at the end of the list below
+ *  12   the password is the cluster's, and peers prove a secret; what rested on a right ends with it; a cluster's
+ *       number tells its age; MQTT queues and routes from channels drop nothing; groups remember removed keys, and by
+ *       how much their time is ahead; leases outlast nodes; a first split may stop half-way
  *
  * A directory that holds anything above level 1 says so in its identity, which an older build refuses. */
 #ifndef LOCKSTEP_CONTRACT_LEVEL_H
@@ -65,19 +67,21 @@ enum {
     LEVEL_MANY_USERS = 11,         /* up to 64 MiB of users, whose changes are listed; etcd's roles */
     LEVEL_FLEETS = 11,             /* MQTT sessions are managed, and outlast a planned restart */
     LEVEL_RUNS = 11,               /* an increment refers to runs of a large value's items in its base */
-    LEVEL_PEER_SECRET = 12,    /* the password is the cluster's, and a cluster with a login has a secret for peers */
-    LEVEL_REVOCATION = 12,     /* what rested on a right ends with it; etcd's login guards its keys at every port */
-    LEVEL_FOUNDING = 12,       /* nodes know since when their cluster exists */
-    LEVEL_WHOLE_QUEUES = 12,   /* memory bounds the queue of an MQTT session, and not a count */
-    LEVEL_CHANNEL_ROUTES = 12, /* a route from a channel outlasts a change of leader */
-    LEVEL_WATCH_ABSENT = 12,   /* WATCH notices a key that was created and deleted again */
-    LEVEL_LASTING_LEASES = 12, /* a lock's lease lasts its TTL, whatever becomes of the node that was asked */
-    LEVEL_LONG_FLOATS = 12,    /* INCRBYFLOAT computes with the precision of Redis */
-    LEVEL_DEADLINES = 12,      /* keys expire neither early nor in the middle of a script */
-    LEVEL_EVICTION = 12,       /* an eviction policy applies without maxmemory */
-    LEVEL_STAYING_KEYS = 12,   /* a split does not wait for a key that is too large to move */
-    LEVEL_EVENT_ORDER = 12,    /* a key's notifications keep their order when its slot moves */
-    LEVEL_TX_DO = 12,          /* commands can be marked as part of a transaction */
+    LEVEL_PEER_SECRET = 12,     /* the password is the cluster's, and a cluster with a login has a secret for peers */
+    LEVEL_REVOCATION = 12,      /* what rested on a right ends with it; etcd's login guards its keys at every port */
+    LEVEL_FOUNDING = 12,        /* nodes know since when their cluster exists */
+    LEVEL_WHOLE_QUEUES = 12,    /* memory bounds the queue of an MQTT session, and not a count */
+    LEVEL_CHANNEL_ROUTES = 12,  /* a route from a channel outlasts a change of leader */
+    LEVEL_WATCH_ABSENT = 12,    /* WATCH notices a key that was created and deleted again */
+    LEVEL_LASTING_LEASES = 12,  /* a lock's lease lasts its TTL, whatever becomes of the node that was asked */
+    LEVEL_LONG_FLOATS = 12,     /* INCRBYFLOAT computes with the precision of Redis */
+    LEVEL_DEADLINES = 12,       /* keys expire neither early nor in the middle of a script */
+    LEVEL_EVICTION = 12,        /* an eviction policy applies without maxmemory */
+    LEVEL_STAYING_KEYS = 12,    /* a split does not wait for a key that is too large to move */
+    LEVEL_EVENT_ORDER = 12,     /* a key's notifications keep their order when its slot moves */
+    LEVEL_MONITORED_STEPS = 12, /* monitors hear of the steps of transactions */
+    LEVEL_COMMAND_RATES = 12,   /* nodes report the commands of clients for each shard */
+    LEVEL_TX_DO = 12,           /* commands can be marked as part of a transaction */
     LEVEL_NEWEST = 12,
 };
 

@@ -6,8 +6,6 @@
 #include "service/kv/tx/tx_internal.h"
 
 /* The nodes of older builds take every flag of such a notice for that of a script. */
-enum { LEVEL_MONITORED_STEPS = 12 };
-
 bool monitor_is_listening(const struct kv *kv)
 {
     return (kv->telling.wanted & WANTS_COMMANDS) != 0 && (kv->level == 0 || kv->level >= LEVEL_MONITORED_STEPS);
