@@ -172,7 +172,7 @@ def contents(client, *fields):
 
 
 def fill(client):
-    for lease in client("LeaseLeases")["leases"]:
+    for lease in client("LeaseLeases").get("leases", []):
         client("LeaseRevoke", id=lease["id"])
     client("DeleteRange", key=b"large")
     for at in range(0, 6000, 1000):

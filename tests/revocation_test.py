@@ -207,6 +207,7 @@ def auth_enable():
             assert str(stranger(command)).startswith("-NOPERM"), command
         assert stranger("SET a 1", "CONFIG SET notify-keyspace-events KEA", "FLUSHALL") == ["OK"] * 3
     assert "NOPERM" in backup() and dns_outcome() == REFUSED
+    assert redis("root r")(f"NAME.PUT {record} {SECRET}") == "OK"
     redis()("ECHO last")
     while "last" not in (line := monitor.hear()):
         assert SECRET not in line

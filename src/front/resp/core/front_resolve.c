@@ -1,4 +1,5 @@
 /* From words to a line of the command table. */
+#include "access/range_rights.h"
 #include "base/number.h"
 #include "front/resp/core/front_absent.h"
 #include "front/resp/core/front_internal.h"
@@ -186,6 +187,11 @@ uint32_t front_words_shown(const struct front_call *call)
     case OP_ACL_SETUSER:
     case OP_ACL_DRYRUN:
         return 2;
+    case OP_NAME_PUT:
+    case OP_NAME_RENEW:
+    case OP_NAME_DEL:
+    case OP_NAME_LIST:
+        return range_is_locked(&call->front->rights.users) ? 1 : call->words.count;
     default: /* all other ops: uint16_t, no enum */
         return call->words.count;
     }
