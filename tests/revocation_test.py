@@ -227,6 +227,18 @@ def auth_enable():
     assert reads(key) and redis()("ACL SETUSER x") == "OK" and redis("root r")("GET a").startswith("-NOPERM")
 
 
+def requirepass():
+    change("CONFIG SET requirepass first")
+    token, old, sensor = token_of("default", "first"), redis("first", 1), device(node=1, login=("default", "first"))
+    assert reads("a", token=token)
+    change("CONFIG SET requirepass second", "CONFIG SET requirepass first")
+    assert not reads("a", token=token) and reads("a", token=token_of("default", "first"))
+    assert sensor.expect(DISCONNECT).reason == 0x87 and old("GET a").startswith("-NOAUTH")
+    own = redis("first")
+    assert own("CONFIG SET requirepass third", "PING") == ["OK", "PONG"], "who makes the change stays"
+    change(["CONFIG", "SET", "requirepass", ""])
+
+
 def closing_default():
     idle, listener = redis(), redis(node=1)
     listener("SUBSCRIBE news")
@@ -249,5 +261,5 @@ with tempfile.TemporaryDirectory() as folder:
     with cluster:
         until("etcd's keys are served", lambda: reads("a"), despite=OSError)
         admin = redis("admin admin")
-        for check in certificates, tokens, connections, auth_enable, wills_and_sessions, closing_default:
+        for check in certificates, tokens, connections, auth_enable, wills_and_sessions, requirepass, closing_default:
             check()
