@@ -173,6 +173,19 @@ static void test_other_keys_do_not_fail_a_watch_and_never_hide_a_change(void **s
     kv_test_free(t);
 }
 
+static void test_a_key_may_have_existed_in_the_shard_that_its_slot_came_from(void **state)
+{
+    (void)state;
+    struct kv_test *t = kv_test_start();
+    struct buffer moved = watch(t, "a"), stayed = watch(t, "b");
+    kv_test_tick(t);
+    t->kv->gone.listens = true;
+    kv_gone_note_slots(t->kv, SLOT_COUNT / 2, SLOT_COUNT);
+    assert_false(passes(t, &moved));
+    assert_true(passes(t, &stayed));
+    kv_test_free(t);
+}
+
 static void test_checkpoints_remember_removed_keys(void **state)
 {
     (void)state;
@@ -291,6 +304,7 @@ int main(void)
         cmocka_unit_test(test_watch_notices_a_key_that_came_and_went),
         cmocka_unit_test(test_watch_notices_a_key_that_was_swapped_in_and_out),
         cmocka_unit_test(test_other_keys_do_not_fail_a_watch_and_never_hide_a_change),
+        cmocka_unit_test(test_a_key_may_have_existed_in_the_shard_that_its_slot_came_from),
         cmocka_unit_test(test_checkpoints_remember_removed_keys),
         cmocka_unit_test(test_a_read_may_ask_whether_an_absent_key_has_existed),
         cmocka_unit_test(test_malformed),

@@ -51,12 +51,11 @@ static void invalidate(uint8_t *entry)
     store_u64(entry, load_u64(entry) | unreached_index);
 }
 
-/* Transfers take numbers too, and are not listed afterwards. */
+/* Transfers take numbers too, and only the latest is known to have been one. */
 static bool has_dropped_group_from(const struct directory *directory, uint32_t first)
 {
-    for (uint32_t number = first > directory->latest_transfer ? first : directory->latest_transfer + 1;
-         number < directory->next_number; number++)
-        if (directory_find_number(directory, number) == NULL)
+    for (uint32_t number = first; number < directory->next_number; number++)
+        if (number != directory->latest_transfer && directory_find_number(directory, number) == NULL)
             return true;
     return false;
 }
