@@ -171,9 +171,9 @@ void transfer_enter_step(struct work *work, const struct placement_group *giver,
 /* Takes the step if the limits on the rate allow it. Either way the giver gets no other step. */
 void transfer_in_turn(struct work *work, const struct placement_group *giver, struct placement_step step);
 /* The same, after choosing the members. */
+void transfer_to_new_shard(struct work *work, const struct placement_group *giver, struct placement_step step);
 /* Makes the step give away so many of the shard's slots: its highest ones, unless the highest must stay. */
 void transfer_choose_edge(const struct placement_group *giver, uint32_t slots, struct placement_step *step);
-void transfer_to_new_shard(struct work *work, const struct placement_group *giver, struct placement_step step);
 void transfer_stop_if_cancelled(struct work *work, const struct placement_group *group);
 void transfer_as_requested(struct work *work, const struct placement_group *group);
 void transfer_prefix(struct work *work);

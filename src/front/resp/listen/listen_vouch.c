@@ -50,11 +50,6 @@ static void read_in(struct front *front, uint32_t group, struct span command)
         vouching->has_failed = true;
 }
 
-static bool has_keys(const struct directory_group *group)
-{
-    return directory_is_shard(group) ? group->shard.standing != SHARD_RESERVED : group->prefix_size > 0;
-}
-
 static void begin_round(struct front *front)
 {
     struct vouching *vouching = &listen_of(front)->vouching;
@@ -65,7 +60,7 @@ static void begin_round(struct front *front)
     if (!vouching->has_failed)
         read_in(front, 0, buffer_span(&command));
     for (uint32_t i = 0; i < directory->count && !vouching->has_failed; i++)
-        if (has_keys(&directory->groups[i]))
+        if (directory_group_has_keys(&directory->groups[i]))
             read_in(front, directory->groups[i].number, buffer_span(&command));
     buffer_free(&command);
     if (vouching->awaited == 0)
