@@ -22,11 +22,13 @@ static struct {
     bool has_stayed;
 } run;
 
-/* These split, fill the memory or replace the cluster themselves, or take a refusal for lack of memory for a loss. */
+/* These split, fill the memory or replace the cluster themselves, or take a refusal for lack of memory for a loss.
+ * Between distant nodes such a run would take ten times as long. */
 static bool is_left_out(const struct mix *mix)
 {
     return (mix->features & (FEATURE_BIT(shards) | FEATURE_BIT(memory) | FEATURE_BIT(reserves) | FEATURE_BIT(large) |
-                             FEATURE_BIT(etcd) | FEATURE_BIT(mqtt) | FEATURE_BIT(upgrade) | FEATURE_BIT(backups))) != 0;
+                             FEATURE_BIT(etcd) | FEATURE_BIT(mqtt) | FEATURE_BIT(upgrade) | FEATURE_BIT(backups) |
+                             FEATURE_BIT(distance))) != 0;
 }
 
 static void configure(struct mix *mix)
