@@ -5,6 +5,18 @@
 #include "node/identity/identity_internal.h"
 #include "node/node_memory_limit.h"
 
+/* A peer is told when it connects, which may have been before the host has opened its ports. */
+static void tell_those_connected(struct node *node, bool *due)
+{
+    for (uint32_t i = 0; i < node->peer_count; i++) {
+        if (node->peers[i].connected) {
+            *due = identity_of(node)->ports_due = true;
+            node_wake_parts(node);
+            return;
+        }
+    }
+}
+
 void node_set_ports(struct node *node, struct node_ports ports)
 {
     identity_of(node)->ports_due |= ports.tls != identity_of(node)->ports.tls ||
@@ -15,7 +27,10 @@ void node_set_ports(struct node *node, struct node_ports ports)
 
 void node_set_cluster_ports(struct node *node, struct node_cluster_ports ports)
 {
+    const struct node_cluster_ports old = identity_of(node)->cluster_ports;
     identity_of(node)->cluster_ports = ports;
+    if (ports.port != old.port || ports.cluster_mode != old.cluster_mode)
+        tell_those_connected(node, &identity_of(node)->cluster_ports_due);
 }
 
 void node_announce_memory_limit(struct node *node)
@@ -48,9 +63,15 @@ static void note_front(struct front_ports *fronts, struct node_front_ports ports
     fronts->count += place == fronts->count;
 }
 
+static void note_own_front(struct node *node, struct node_front_ports ports)
+{
+    note_front(&identity_of(node)->fronts, ports);
+    tell_those_connected(node, &identity_of(node)->front_ports_due);
+}
+
 void node_set_front_ports(struct node *node, const char *front, uint16_t plain, uint16_t tls)
 {
-    note_front(&identity_of(node)->fronts, (struct node_front_ports){front_number(front), plain, tls});
+    note_own_front(node, (struct node_front_ports){front_number(front), plain, tls});
 }
 
 void node_front_ports_told(struct node *node, struct peer *from, const struct node_front_ports *ports)
@@ -73,9 +94,8 @@ void node_set_front_host(struct node *node, const char *front, struct span addre
     uint8_t bytes[16] = {0};
     memcpy(bytes, address.data, address.size);
     for (size_t half = 0; 8 * half < address.size; half++)
-        note_front(&identity_of(node)->fronts,
-                   (struct node_front_ports){host_number(front, address.size, half), load_u32(bytes + 8 * half),
-                                             load_u32(bytes + 8 * half + 4)});
+        note_own_front(node, (struct node_front_ports){host_number(front, address.size, half),
+                                                       load_u32(bytes + 8 * half), load_u32(bytes + 8 * half + 4)});
 }
 
 /* As "host:". False: the front has none of its own. */
@@ -117,7 +137,7 @@ bool node_front_address(struct node *node, uint32_t id, const char *front, bool 
 
 void node_set_front_subject(struct node *node, const char *front, struct span subject)
 {
-    note_front(&identity_of(node)->fronts, (struct node_front_ports){.front = subject_number(front, subject)});
+    note_own_front(node, (struct node_front_ports){.front = subject_number(front, subject)});
 }
 
 bool node_peer_has_subject(struct node *node, uint32_t id, const char *front, struct span subject)
