@@ -175,7 +175,7 @@ void kv_increx(struct kv_call *call)
 {
     struct span key = kv_call_next(call);
     struct increment increment = {.by.integer = 1};
-    struct outcome outcome;
+    struct outcome outcome = {0};
     if (!read_options(call, &increment))
         return;
     struct spot spot = kv_call_find(call, key);
