@@ -381,10 +381,17 @@ static void calm_down(struct world *world, struct process *voter, struct process
     }
 }
 
+/* The world's small disks are made for one group. They lack room for the log and three checkpoints of several. */
+static void enlarge_disks(struct world *world)
+{
+    for (uint32_t place = 0; place < world->node_count; place++)
+        world->processes[place].disk.capacity_bytes = 1 << 30;
+}
+
 static void attend(struct world *world)
 {
     struct process *voter = &world->processes[draw(VOTERS)], *standby = &world->processes[STANDBY - 1];
-    standby->disk.capacity_bytes = 1 << 30;
+    enlarge_disks(world);
     if (run.point_ns != 0 && standby->up)
         check_point(world, standby->node);
     if (world->now_ns > FAULTS_NS + PATIENCE_NS)
@@ -537,8 +544,7 @@ static void calm_site_down(struct world *world, struct process *voter)
 static void attend_site(struct world *world)
 {
     struct process *voter = &world->processes[draw(VOTERS)];
-    for (uint32_t place = VOTERS; place < world->node_count; place++)
-        world->processes[place].disk.capacity_bytes = 1 << 30;
+    enlarge_disks(world);
     if (run.point_ns != 0 && site_is_up(world))
         check_site_point(world);
     if (world->now_ns > FAULTS_NS + PATIENCE_NS && voter->up && site_is_up(world))
