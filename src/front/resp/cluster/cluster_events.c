@@ -70,7 +70,8 @@ static const struct cluster_front *present_share(const struct connection *subscr
 
 void cluster_note_subscriber(struct connection *subscriber)
 {
-    cluster_client_of(subscriber)->share_number = gets_share(subscriber) ? present_share(subscriber)->share_number : 0;
+    if (subscriber->listener != NULL)
+        subscriber->listener->share_number = gets_share(subscriber) ? present_share(subscriber)->share_number : 0;
 }
 
 bool cluster_leaves_event(struct connection *subscriber, struct span channel, struct span message)
@@ -79,7 +80,7 @@ bool cluster_leaves_event(struct connection *subscriber, struct span channel, st
     if (!gets_share(subscriber) || !key_of_event(channel, message, &key))
         return false;
     const struct cluster_front *kept = present_share(subscriber);
-    struct cluster_client *client = cluster_client_of(subscriber);
+    struct listener *client = subscriber->listener;
     if (client->share_number == 0) /* it was handed over, or the mode has changed */
         client->share_number = kept->share_number;
     if (client->share_number != kept->share_number)

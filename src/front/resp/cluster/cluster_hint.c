@@ -98,7 +98,7 @@ static bool may_be_redirected(const struct front_call *call)
 {
     struct connection *connection = call->connection;
     uint64_t before = cluster_client_of(connection)->bytes_at_last_key;
-    cluster_client_of(connection)->bytes_at_last_key = connection->bytes_in;
+    cluster_client_of(connection)->bytes_at_last_key = connection->bytes_in & INT64_MAX;
     bool alone = connection_unanswered(connection) == 0 && connection->parser.rest.size == 0 &&
                  connection->bytes_in - before == call->words.size;
     return alone && before != 0 && !front_multi_open(connection) && front_watch_count(connection) == 0 &&

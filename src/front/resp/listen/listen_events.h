@@ -43,13 +43,6 @@ struct listen_events {
     uint32_t late_count, late[DIRECTORY_GROUPS_MAX];
 };
 
-/* Of a connection. */
-struct events_client {
-    uint64_t round;   /* that covers the subscriptions */
-    int64_t received; /* within so many bytes of its input */
-    bool waits;
-};
-
 /* ---- listen_events_hold.c ---- */
 
 /* Takes a NOTICE_MESSAGE, or a notice of slots, from the group that the node is telling of. */

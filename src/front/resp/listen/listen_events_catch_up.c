@@ -168,7 +168,7 @@ static void end_round(struct front *front)
     struct audience_walk walk = audience_from(&front->listening.audiences[AUDIENCE_SUBSCRIBERS], 0);
     for (struct audience_entry entry; audience_next(&walk, &entry);) {
         struct connection *connection = front->places[entry.place].connection;
-        if (listen_client_of(connection)->events.waits && connection->stall == STALL_BARRIER)
+        if (connection->listener->events.waits && connection->stall == STALL_BARRIER)
             front_unstall(connection);
     }
 }
@@ -207,10 +207,10 @@ bool events_hold_subscription(const struct front_call *call)
 {
     struct connection *connection = call->connection;
     struct listen_events *events = events_of(call->front);
-    struct events_client *client = &listen_client_of(connection)->events;
     if (!asks_for_events(call) || listen_refusal(connection) != NULL || !node_speaks(call->front->node, 0) ||
         !listener_join(connection, AUDIENCE_SUBSCRIBERS, span_string("")))
         return false;
+    struct events_client *client = &connection->listener->events;
     int64_t position = (int64_t)connection->bytes_in - (int64_t)resp_parser_kept(&connection->parser);
     if (!client->waits && position >= client->received) {
         client->round = events->rounds_wanted = events->rounds_ended + (events->phase != ROUND_NONE ? 2 : 1);
@@ -224,5 +224,5 @@ bool events_hold_subscription(const struct front_call *call)
 
 bool events_awaited_by(const struct connection *connection)
 {
-    return listen_client_of(connection)->events.round > events_of(connection->front)->rounds_ended;
+    return connection->listener != NULL && connection->listener->events.round > events_of(connection->front)->rounds_ended;
 }

@@ -28,7 +28,6 @@ static inline struct listen_front *listen_of(const struct front *front)
 }
 
 struct listen_client {
-    struct events_client events;
     int64_t lags_ns; /* its unsent output has been above the soft limit since then; 0: it is not */
 };
 

@@ -51,11 +51,20 @@ struct tracking {
     uint32_t redirect_place;
 };
 
+/* What a new subscription waits for (listen_events.h). */
+struct events_client {
+    uint64_t round;   /* that covers the subscriptions */
+    int64_t received; /* within so many bytes of its input */
+    bool waits;
+};
+
 /* Of a connection; made when it first joins an audience. */
 struct listener {
     struct items names; /* under which it stands: keys are u8 kind of audience, name */
     uint32_t counts[AUDIENCE_KINDS];
     struct tracking tracking;
+    struct events_client events;
+    uint64_t share_number; /* of the slots with which it began to subscribe (cluster/cluster_events.h); 0: none */
     bool changing; /* its unanswered commands subscribe or unsubscribe */
     bool defers;   /* pushes, until the slot `behind` has left */
     uint32_t behind;

@@ -58,7 +58,7 @@ static bool welcome(struct connection *connection, struct known_user *user, cons
         return false;
     connection->lacks &= (uint8_t)~LACKS_LOGIN;
     login->on_trial = !connection->front->rights.users.confirmed;
-    login->proof = proof_by_password(&connection->front->rights.users, hash);
+    login->version = connection->front->rights.users.version;
     login->spared = 0;
     if (login->hash != NULL)
         memmove(login->hash, hash, USER_HASH_SIZE);
@@ -100,11 +100,11 @@ void front_login_demand(struct front *front, const char *error, struct buffer *r
 }
 
 /* Never 0. */
-static uint64_t digest_of_logins(const struct known_user *user)
+static uint32_t digest_of_logins(const struct known_user *user)
 {
     struct span passwords = user_line(user->text, USER_PASSWORDS);
     uint64_t own = users_password_is_of(user->all, user->name) ? load_u64(user->all->password_hash + 1) : 0;
-    return hash_keyed((const uint64_t[2]){own, user_has_flag(user->text, "on")}, passwords.data, passwords.size) | 1;
+    return (uint32_t)hash_keyed((const uint64_t[2]){own, user_has_flag(user->text, "on")}, passwords.data, passwords.size) | 1;
 }
 
 static bool login_holds(struct connection *connection)
@@ -113,10 +113,12 @@ static bool login_holds(struct connection *connection)
     const struct known_user *user = connection->caller.user;
     struct login *login = login_of(connection);
     if (login->on_trial) {
-        login->proof.version = users->version;
+        login->version = users->version;
         return users_admit(users, user, connection_password_hash(connection).data);
     }
-    if (proof_holds(user, login->proof))
+    struct proof proof = proof_by_password(users, connection_password_hash(connection).data);
+    proof.version = login->version;
+    if (proof_holds(user, proof))
         return true;
     if (connection_changes_logins(connection))
         login->spared = digest_of_logins(user);

@@ -10,10 +10,9 @@ struct login {
     char *name;    /* NULL: "default" */
     bool on_trial; /* the users were not confirmed when it gave the password of this hash */
     bool carried;  /* from an earlier process */
+    uint32_t spared; /* a digest of how its user logs in, since this connection itself has changed that; or 0 */
     char *hash;    /* see connection_password_hash; NULL: it has given no password */
-    struct proof proof;
-    uint64_t spared; /* a digest of how its user logs in, since this connection itself has changed that; or 0 */
-    uint64_t permissions;               /* a digest of those that its user had when it was last bound; 0: all */
+    uint64_t version; /* of the users by which the login was judged */
     uint64_t waiting_command, question; /* that command waits for the answer to that question, until then */
     int64_t until_ns;
     uint64_t paid_command;
@@ -31,6 +30,9 @@ static inline bool connection_changes_logins(const struct connection *connection
     return connection->errand != NULL &&
            (rights_op_changes(connection->last_op) || connection->last_op == OP_CONFIG_SET);
 }
+
+/* A digest of that user's permissions; 0: it has all. */
+uint64_t rights_digest_of(const struct known_user *user);
 
 /* rights_guard.c: what rights_etcd.h closes. False: `reply` has the error. */
 bool rights_allow_past_etcd(struct front_call *call, struct buffer *reply);

@@ -79,8 +79,6 @@ void rights_bind(struct connection *connection, struct known_user *user)
         connection->caller.user->connections--;
     connection->caller.user = user;
     user->connections++;
-    login_of(connection)->permissions =
-        user->restricted ? hash_keyed((const uint64_t[2]){0}, user->selectors.data, user->selectors.size) : 0;
     limits_apply(connection);
 }
 
@@ -90,12 +88,17 @@ bool rights_may_hear(const struct connection *connection, unsigned topic_kind, s
     return !user->restricted || user_may_hear(user->selectors, name, topic_kind == TOPIC_PATTERN);
 }
 
+uint64_t rights_digest_of(const struct known_user *user)
+{
+    return user->restricted ? hash_keyed((const uint64_t[2]){0}, user->selectors.data, user->selectors.size) : 0;
+}
+
 /* With what it waits for, or listens to. What an open transaction has done by earlier permissions cannot be judged
  * again, so that must not commit. */
-static bool may_go_on(const struct connection *connection, uint64_t earlier_permissions)
+static bool may_go_on(const struct connection *connection)
 {
     if (connection->coordinator != NULL && connection->coordinator->depth > 0 &&
-        login_of(connection)->permissions != earlier_permissions)
+        connection->coordinator->permissions != rights_digest_of(connection->caller.user))
         return false;
     for (unsigned kind = 0; kind < TOPIC_KINDS && !listener_is_local(connection); kind++)
         for (uint32_t place = 0; place < listener_count(connection, kind); place++)
@@ -124,12 +127,11 @@ bool rights_review(struct connection *connection)
         return false;
     }
     struct known_user *user = users_find(&connection->front->rights.users, connection_user(connection));
-    uint64_t earlier_permissions = login_of(connection)->permissions;
     rights_bind(connection, user != NULL ? user : &rights->nobody);
     if (user == NULL) /* commands wait for the confirmation, which may bring the user; pushes do not */
         return !rights->users.confirmed && connection->listener == NULL;
     return front_login_review(connection) &&
-           (!connection->caller.user->restricted || may_go_on(connection, earlier_permissions));
+           (!connection->caller.user->restricted || may_go_on(connection));
 }
 
 void rights_review_all(struct front *front)

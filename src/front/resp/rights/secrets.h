@@ -32,10 +32,9 @@ struct secrets {
     bool is_secret_confirmed; /* by the cluster, since the start */
     bool asks;                /* a question is under way */
     int64_t ask_ns;           /* nothing is asked before */
-};
 
-struct password_change {
-    uint64_t command; /* the ordinal of the connection's last CONFIG SET whose password the cluster has taken */
+    /* The last CONFIG SET whose password the cluster has taken: the id of its connection, and its ordinal there. */
+    uint64_t setter_id, setter_command;
 };
 
 static inline struct secrets *secrets_of(const struct front *front)

@@ -18,7 +18,6 @@ static bool is_idle(const struct front *front)
 const struct front_part secrets_front_part = {
     .name = "secrets",
     .front_size = sizeof(struct secrets),
-    .connection_size = sizeof(struct password_change),
     .turn[PHASE_ASKS] = turn,
     .next_ns = secrets_next_ns,
     .is_idle = is_idle,

@@ -239,9 +239,10 @@ void password_bring(struct front *front)
 
 /* ---- CONFIG SET ---- */
 
-static struct password_change *change_of(const struct connection *connection)
+static bool has_stored_password(const struct connection *connection)
 {
-    return connection_state(connection, FRONT_PART_secrets);
+    const struct secrets *secrets = secrets_of(connection->front);
+    return secrets->setter_id == connection->caller.id && secrets->setter_command == connection->commands + 1;
 }
 
 /* The place of the value; 0: the command does not set the password. */
@@ -280,7 +281,8 @@ static enum front_outcome set_the_rest(struct front_call *call)
     settle(front);
     hash_of(password, hash);
     password_hear(front, password, hash);
-    change_of(call->connection)->command = call->connection->commands + 1;
+    secrets_of(front)->setter_id = call->connection->caller.id;
+    secrets_of(front)->setter_command = call->connection->commands + 1;
     errand_free(call->connection);
     return front_dispatch(call);
 }
@@ -312,7 +314,7 @@ static enum front_outcome password_stored(struct front_call *call)
 enum front_outcome password_route(struct front_call *call)
 {
     struct connection *connection = call->connection;
-    if (password_place(call) == 0 || change_of(connection)->command == connection->commands + 1 ||
+    if (password_place(call) == 0 || has_stored_password(connection) ||
         !front_config_is_valid(call))
         return FRONT_PASSED;
     uint32_t group = 0;

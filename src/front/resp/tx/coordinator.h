@@ -127,6 +127,7 @@ struct coordinator {
     uint32_t depth;                             /* 1: no child; 0: it is not of that kind */
     uint32_t epoch, began_in[TX_DEPTH_MAX + 1]; /* by depth, which is greater only after an abort */
     bool needs_do;                              /* its commands must come with TX.DO (tx_do.h) */
+    uint64_t permissions;                       /* of its user when it began (rights_digest_of) */
     int64_t seniority;
     struct patience lease;
     int64_t retell_ns;     /* not before */

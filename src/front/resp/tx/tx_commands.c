@@ -7,6 +7,7 @@
 #include "front/resp/groups/front_group.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/core/front_wrapper.h"
+#include "front/resp/rights/rights_state.h"
 #include "front/resp/topics/topics.h"
 #include "front/resp/tx/coordinator.h"
 #include "front/resp/tx/tx_do.h"
@@ -154,6 +155,7 @@ enum front_outcome front_tx_begin(struct front_call *call)
     if (coordinator == NULL)
         return front_group_error(call, no_memory);
     coordinator->depth = 1;
+    coordinator->permissions = rights_digest_of(call->connection->caller.user);
     coordinator->needs_do = !is_pinned && tx_do_may_reconnect(call->connection);
     coordinator->seniority = front->wall_ns > 0 ? front->wall_ns : 1;
     coordinator->lease = await_begin(&front->access, (int64_t)lease_ms * NS_PER_MS);
