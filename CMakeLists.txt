@@ -3,11 +3,25 @@
 # To build and run one module's tests only:   cmake --preset dev && ninja -C build-dev test_base
 #
 # Within another project (FetchContent, add_subdirectory) it is the library alone: lockstep::lockstep or lockstep::static.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS src/base/version.h)
 file(STRINGS src/base/version.h lockstep_release REGEX "^#define LOCKSTEP_VERSION ")
 string(REGEX MATCH "[0-9.]+" lockstep_release "${lockstep_release}")
 project(lockstep VERSION ${lockstep_release} LANGUAGES C)
+
+# The code is C23. The newest cross compiler for arm64 is one release behind.
+if(CMAKE_C_COMPILER_ID STREQUAL Clang)
+  set(compiler_needed 22)
+elseif(CMAKE_CROSSCOMPILING)
+  set(compiler_needed 15)
+else()
+  set(compiler_needed 16)
+endif()
+if(CMAKE_C_COMPILER_VERSION VERSION_LESS compiler_needed)
+  message(FATAL_ERROR "lockstep needs GCC 16 or clang 22, and ${CMAKE_C_COMPILER} has version "
+    "${CMAKE_C_COMPILER_VERSION}. Put a newer gcc first in PATH, and remove ${PROJECT_BINARY_DIR}. "
+    "docs/operating/installing.md says where to get one.")
+endif()
 
 find_package(PkgConfig REQUIRED)
 if(LOCKSTEP_BROWSER) # by cmake/browser_toolchain.cmake
@@ -44,7 +58,7 @@ elseif(NOT CMAKE_BUILD_TYPE)
 endif()
 # Without NDEBUG: what is checked in a debug build is checked in production too.
 set(CMAKE_C_FLAGS_RELWITHDEBINFO "${LOCKSTEP_OPTIMISATION} ${LOCKSTEP_DEBUG_INFO}")
-set(CMAKE_C_STANDARD 17)
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
@@ -64,7 +78,7 @@ endif()
 if(CMAKE_C_COMPILER_ID STREQUAL GNU AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   add_compile_options(-mmemset-strategy=libcall:-1:noalign -mmemcpy-strategy=libcall:-1:noalign)
 endif()
-# Strict C17 hides POSIX; the hosts need it. The cores are kept from using it by tests/purity_test.py.
+# Strict C23 hides POSIX; the hosts need it. The cores are kept from using it by tests/purity_test.py.
 add_compile_definitions(_DEFAULT_SOURCE)
 if(LOCKSTEP_WERROR)
   add_compile_options(-Werror)

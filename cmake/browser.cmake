@@ -2,7 +2,7 @@
 # product is laboratory.js (docs/laboratory/browser.md). lab/browser/ stands in for the operating system.
 
 set(LOCKSTEP_OPTIMISATION -Os CACHE STRING "of the module")
-set(CMAKE_C_STANDARD 17)
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_EXTENSIONS OFF)
 # Emscripten's headers come first, so the machine supplies only those of the libraries.
 set(browser_options ${LOCKSTEP_OPTIMISATION} -ffp-contract=off -fvisibility=hidden -D_DEFAULT_SOURCE
@@ -29,7 +29,6 @@ lockstep_module(trace EXCEPT "${left_out}" LIBRARIES lockstep_libraries
 target_sources(lockstep_trace PRIVATE src/admin/table.c src/tools/option.c src/tools/subcommand.c src/tools/words.c)
 target_include_directories(lockstep_trace PUBLIC ${PROJECT_SOURCE_DIR})
 add_dependencies(lockstep_trace lockstep_etcd_proto)
-include(cmake/viewer.cmake)
 set_source_files_properties(lab/browser/memory.c lab/search/campaign_runner.c PROPERTIES
   COMPILE_DEFINITIONS MAP_UNINITIALIZED=0x4000000)
 

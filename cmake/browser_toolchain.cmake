@@ -1,5 +1,5 @@
-# Compiles for WebAssembly with the clang, the options and the C library of Emscripten. Its wrapper emcc only links
-# (browser.cmake): it takes longer to start than most files take to compile.
+# Compiles for WebAssembly with the options and the C library of Emscripten, whose wrapper emcc only links
+# (browser.cmake). Its own clang is too old for C23. Its linker knows only the first version of WebAssembly: -mcpu=mvp.
 
 set(CMAKE_SYSTEM_NAME Generic)
 set(CMAKE_SYSTEM_PROCESSOR wasm32)
@@ -14,8 +14,8 @@ if(NOT LOCKSTEP_EMCC_FLAGS)
   set(LOCKSTEP_EMCC_FLAGS "${flags}" CACHE STRING "what emcc passes to clang")
   execute_process(COMMAND em-config LLVM_ROOT OUTPUT_VARIABLE folder OUTPUT_STRIP_TRAILING_WHITESPACE)
   execute_process(COMMAND em-config CLANG_ADD_VERSION OUTPUT_VARIABLE version OUTPUT_STRIP_TRAILING_WHITESPACE)
-  find_program(CMAKE_C_COMPILER NAMES clang-${version} clang PATHS ${folder} NO_DEFAULT_PATH REQUIRED)
+  find_program(CMAKE_C_COMPILER clang-22 REQUIRED)
   find_program(CMAKE_AR NAMES llvm-ar-${version} llvm-ar PATHS ${folder} NO_DEFAULT_PATH REQUIRED)
   find_program(CMAKE_RANLIB NAMES llvm-ranlib-${version} llvm-ranlib PATHS ${folder} NO_DEFAULT_PATH REQUIRED)
 endif()
-set(CMAKE_C_FLAGS_INIT "${LOCKSTEP_EMCC_FLAGS}")
+set(CMAKE_C_FLAGS_INIT "${LOCKSTEP_EMCC_FLAGS} -mcpu=mvp")

@@ -2,13 +2,6 @@
 # the libraries that it compiles.
 
 set(own_header ${PROJECT_SOURCE_DIR}/include/lockstep_protocol.h)
-set(own_code ${PROJECT_BINARY_DIR}/own_header.c)
-add_custom_command(OUTPUT ${own_code}
-  COMMAND ${CMAKE_COMMAND} -DOUT=${own_code} -DHEADER=stddef.h -P ${PROJECT_SOURCE_DIR}/cmake/embed.cmake
-    -- own_header ${own_header}
-  DEPENDS ${own_header} ${PROJECT_SOURCE_DIR}/cmake/embed.cmake
-  VERBATIM)
-target_sources(lockstep_lab PRIVATE ${own_code})
 target_link_libraries(lockstep_lab PUBLIC ${CMAKE_DL_LIBS})
 
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${own_header})

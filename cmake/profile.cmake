@@ -5,9 +5,8 @@
 # A node runs through a hundred kilobytes of code for one write, and no single function dominates. So the layout
 # of that code gains more than tuning any one part of it.
 
-if(NOT CMAKE_C_COMPILER_ID STREQUAL GNU OR CMAKE_C_COMPILER_VERSION VERSION_LESS 11 OR CMAKE_CROSSCOMPILING
-    OR LOCKSTEP_LIBRARY_ONLY)
-  message(FATAL_ERROR "LOCKSTEP_PROFILE needs gcc 11 or later, and must build and run the program on this machine: "
+if(NOT CMAKE_C_COMPILER_ID STREQUAL GNU OR CMAKE_CROSSCOMPILING OR LOCKSTEP_LIBRARY_ONLY)
+  message(FATAL_ERROR "LOCKSTEP_PROFILE needs gcc, and must build and run the program on this machine: "
     "configure with -DLOCKSTEP_PROFILE=OFF, or give make PROFILE=no")
 endif()
 

@@ -28,12 +28,10 @@ lockstep_path_macro(lab/cli/main.c LOCKSTEP_BIN_FROM_LAB ${CMAKE_INSTALL_LIBEXEC
 # ---- the database ----
 
 lockstep_module(trace DIR src/trace DEPENDS service)
-include(cmake/viewer.cmake)
 lockstep_module(admin DIR src/admin DEPENDS host_real LIBRARIES PkgConfig::JANSSON TESTS_NEED registry)
-lockstep_module(tools DIR src/tools EXCEPT "^src/tools/(main|lessons)\\.c$" DEPENDS admin trace
+lockstep_module(tools DIR src/tools EXCEPT "^src/tools/(main|lessons)\\.c$" DEPENDS admin trace http
   LIBRARIES PkgConfig::SYSTEMD PkgConfig::ZSTD ${CMAKE_DL_LIBS} TESTS_NEED lab library)
 add_dependencies(lockstep_tools lockstep_commit)
-include(cmake/dashboard.cmake)
 
 add_executable(lockstep src/tools/main.c src/tools/lessons.c)
 target_link_libraries(lockstep PRIVATE lockstep_tools)
@@ -61,8 +59,8 @@ file(GLOB_RECURSE exhibits CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/lessons/*_exh
 target_sources(lockstep_lab PRIVATE ${exhibits})
 target_link_options(lockstep_lab INTERFACE LINKER:--undefined=exhibit_picture_of) # for src/trace, which comes later
 lockstep_module(lab_cli DIR lab/cli EXCEPT "^lab/cli/main\\.c$" DEPENDS lab tools)
-include(cmake/lessons.cmake)
-include(cmake/runner.cmake)
+# The Makefile puts the laboratory for browsers beside the program, if it has been built (browser.cmake).
+install(FILES ${PROJECT_BINARY_DIR}/laboratory.js DESTINATION ${CMAKE_INSTALL_DATADIR}/lockstep OPTIONAL)
 
 add_executable(lockstep-lab lab/cli/main.c)
 target_link_libraries(lockstep-lab PRIVATE lockstep_lab_cli)

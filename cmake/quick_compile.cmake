@@ -1,6 +1,6 @@
 # A build that is ready sooner (LOCKSTEP_QUICK_COMPILE). It leaves out passes of gcc's -O1 from which this code gains
 # little. The compiler then needs about a fifth less time, and the simulator runs about a tenth slower.
-if(NOT CMAKE_C_COMPILER_ID STREQUAL GNU OR CMAKE_C_COMPILER_VERSION VERSION_LESS 11)
+if(NOT CMAKE_C_COMPILER_ID STREQUAL GNU)
   return()
 endif()
 add_compile_options(

@@ -3,7 +3,7 @@
 # CONTRIBUTING.md, "Add a test", explains the words of such a line.
 #
 # tests/CMakeLists.txt sets the variables source, build, compiler, sanitizers and targets.
-cmake_policy(VERSION 3.25)
+cmake_policy(VERSION 4.4)
 
 # Where it is allowed, each test of real servers gets a network of its own, so that several can run at once.
 set(own_network unshare --net sh -c "ip link set lo up && exec \"$@\"" sh)

@@ -1,7 +1,7 @@
 # Run at each build with LOCKSTEP_PROFILE (profile.cmake): builds the program of SOURCE with counters. If that has changed
 # the program, it runs some simulations, puts their counts beside the object files of BUILD, and changes the file HEADER.
 
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 set(training ${BUILD}/training)
 cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
 if(DEFINED ENV{CMAKE_BUILD_PARALLEL_LEVEL})

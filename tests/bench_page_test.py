@@ -39,7 +39,7 @@ class Page(unittest.TestCase):
         scripts = "".join(path.read_text() for path in [SOURCE / "bench/run", *SOURCE.glob("bench/cost/**/*.py")])
         names = set(re.findall(r"""compiled\(["'](\w+)""", scripts))
         self.assertIn("floor", names)
-        subprocess.run(["cc", "-std=c17", "-D_GNU_SOURCE", "-fsyntax-only", f"-I{SOURCE}/src",
+        subprocess.run(["cc", "-std=c23", "-D_GNU_SOURCE", "-fsyntax-only", f"-I{SOURCE}/src",
                         *(SOURCE / f"bench/{name}.c" for name in names)], check=True)
 
 

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 # test: quick computes timeout=900
 # test: quick computes timeout=900 --self-test
-"""Checks that every header compiles alone: include/ as strict C99 and as C++17, the others as C17.
+"""Checks that every header compiles alone: include/ as strict C99 and as C++17, the others as C23.
 
 A header that compiles only after another one makes the order of includes matter. The public ones are for users'
 compilers, so they must be clean in both languages. usage: headers_test.py [--self-test]
@@ -22,7 +22,7 @@ PUBLIC = [
     ["-x", "c", "-std=c99", "-pedantic-errors", "-Wstrict-prototypes"],
     ["-x", "c++", "-std=c++17", "-pedantic-errors"],
 ]
-PRIVATE = [["-x", "c", "-std=c17", "-Wpedantic", "-Wstrict-prototypes", "-D_DEFAULT_SOURCE", "-isystem", GENERATED,
+PRIVATE = [["-x", "c", "-std=c23", "-Wpedantic", "-Wstrict-prototypes", "-D_DEFAULT_SOURCE", "-isystem", GENERATED,
             "-isystem", "/usr/share/include/llhttp", "-isystem", "/usr/include/lua5.4"]]  # where Debian 12 has them
 
 

@@ -23,7 +23,7 @@ BUILD = os.environ["LOCKSTEP_BUILD"]
 COMPILER = os.environ.get("CC", "gcc")
 LIBRARY_NEEDS = ["libuv", "libisal", "liblzf", "libxxhash", "libsodium", "libssl", "libcrypto"]
 
-PROJECT = """cmake_minimum_required(VERSION 3.25)
+PROJECT = """cmake_minimum_required(VERSION 4.4)
 project(outside LANGUAGES C)
 {find}
 add_executable(shared embed.c)

@@ -68,6 +68,13 @@ CLIENT_KEYS = "5a" * 64
 FAR_AHEAD = 4102444800  # the year 2100
 YEAR_S = 365 * 86400
 LARGE_BYTES = 5 << 20  # enough data for incremental checkpoints
+# The deadline that is stored for a key, in seconds; or that of its field ARGV[1], while its field `a` has none. Most
+# samples were made with clocks that were years ahead. EXPIRETIME takes off what is left of that lead, whereas a new ID
+# of a stream has the cluster's own time.
+DEADLINE = """local now = redis.call("XADD", KEYS[2], "*", "a", 1):match("%d+") redis.call("DEL", KEYS[2])
+    local left = ARGV[1] and redis.call("HPTTL", KEYS[1], "FIELDS", 1, ARGV[1])[1] or redis.call("PTTL", KEYS[1])
+    assert(not ARGV[1] or redis.call("HTTL", KEYS[1], "FIELDS", 1, "a")[1] == -1)
+    return tostring((now + left) / 1000)"""
 
 # What is stored before the checkpoint, and what after it, in the log alone.
 BEFORE = {
@@ -89,7 +96,7 @@ TYPED = [
     (f"RPUSH @ {MANY}", "LRANGE @ 0 -1", MANY),
     ("HSET @ z 1 a 2", "HGETALL @", "z 1 a 2"),
     (f"HSET @ {MANY}", "HMGET @ 0 599", "m0 m599"),
-    (f"HSET @ a 1 b 2; HEXPIREAT @ {FAR_AHEAD} FIELDS 1 b", "HEXPIRETIME @ FIELDS 2 a b", f"-1 {FAR_AHEAD}"),
+    (f"HSET @ a 1 b 2; HEXPIREAT @ {FAR_AHEAD} FIELDS 1 b", f"EVAL '{DEADLINE}' 2 @ @:now b", f"{FAR_AHEAD}"),
     ("SADD @ 70000 -3 5", "SMEMBERS @", "-3 5 70000"),
     ("SADD @ b a", "SMEMBERS @", "b a"),
     (f"SADD @ {MANY}", "SMISMEMBER @ m7 599 600", "1 1 0"),
@@ -112,7 +119,7 @@ RESTORED = """EVAL 'return redis.call("RESTORE", KEYS[1], 0, redis.call("DUMP", 
 OWNERS = """EVAL 'local t = {} for i, e in ipairs(redis.call("XPENDING", KEYS[1], "g", "-", "+", 9)) do
     t[i] = e[1] .. "/" .. e[2] .. "/" .. e[4] end return t' 1 @"""
 REDIS_8 = [
-    (f"MSETEX 2 @ a @:other b NX EXAT {FAR_AHEAD}", "EXPIRETIME @:other", f"{FAR_AHEAD}"),
+    (f"MSETEX 2 @ a @:other b NX EXAT {FAR_AHEAD}", f"EVAL '{DEADLINE}' 2 @:other @:now", f"{FAR_AHEAD}"),
     ("SET @ a; SET @ b IFNE x; SET @ c IFNE b; SET @ d IFDNE 0000000000000000", "GET @", "d"),
     ("MSET @ a @:other a; DELEX @ IFEQ b; DELEX @:other IFEQ a", "MGET @ @:other", "a None"),
     ("INCREX @ BYINT 7; INCREX @ BYINT 7 UBOUND 9 SATURATE", "GET @", "9"),
@@ -449,7 +456,8 @@ def compare_all(protocol: str, more: dict[str, bytes], types: bool) -> None:
             typed(port, when, write=False)
     with connect(PORT) as client:
         assert client.get("gone") is None and client.get("removed") is None, "what had ended is back"
-        assert client.execute_command("EXPIRETIME", "later") == FAR_AHEAD
+        shown = client.execute_command("EXPIRETIME", "later")
+        assert shown == FAR_AHEAD or int(client.eval(DEADLINE, 2, "later", "now")) == FAR_AHEAD, shown
         assert client.ttl("text") == -1
         groups = [name for name in client.execute_command("GROUP.LIST") if name not in REGISTERS]
         assert groups[:2] == [b"default", b"orders"] and groups[2:] in LATER_GROUPS, groups

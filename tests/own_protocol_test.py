@@ -255,7 +255,7 @@ def tools():
         write_slip(parts)
         lockstep(1, f"seed 1: {pattern}.*seed 2: {pattern}", "sim", "slip.c", "--seeds", "1..2")
         lockstep(1, pattern, "explore", "slip.c")
-    for compiler in "gcc", "clang":
+    for compiler in "gcc", "clang-22":
         if shutil.which(compiler) is None:
             print(f"skipped: {compiler} is not installed")
             continue

@@ -122,7 +122,7 @@ def compile_text(folder, text):
     with open(source, "w", encoding="utf-8") as file:
         file.write(text)
     target = os.path.join(folder, "case.c.o")
-    subprocess.run([COMPILER, "-std=c17", "-O2", "-fPIC", "-c", source, "-o", target], check=True)
+    subprocess.run([COMPILER, "-std=c23", "-O2", "-fPIC", "-c", source, "-o", target], check=True)
     return target
 
 

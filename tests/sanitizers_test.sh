@@ -48,7 +48,7 @@ modules='testing front access node placement storage lessons library_protocol se
 # with_threads FILE...: a test under the thread sanitizer, which sees these files and all copying; the rest is linked.
 with_threads() {
     # shellcheck disable=SC2046
-    gcc -std=c17 -D_DEFAULT_SOURCE -g1 -fsanitize=thread -Isrc -Wl,--undefined=protocol_registry "$@" \
+    gcc -std=c23 -D_DEFAULT_SOURCE -g1 -fsanitize=thread -Isrc -Wl,--undefined=protocol_registry "$@" \
         $(for module in $modules; do echo "$plain/liblockstep_$module.a"; done) \
         $(pkg-config --libs cmocka libisal liblzf) -lm -o "$build/with_threads"
     if setarch -R true 2>/dev/null; then # some kernels scatter a program over the addresses that this sanitizer needs

@@ -139,12 +139,14 @@ struct printing {
 static void print_transition(void *context, uint32_t number, uint32_t node, const char *what)
 {
     struct printing *printing = context;
-    if (node == 0)
+    if (what == NULL)
+        fprintf(printing->out, "%3u  node %u\n", number, node);
+    else if (node == 0)
         fprintf(printing->out, "%3u  %s\n", number, what);
-    else if (what != NULL && strncmp(what, "is ", 3) == 0)
+    else if (strncmp(what, "is ", 3) == 0)
         fprintf(printing->out, "%3u  a message %s\n", number, what);
     else
-        fprintf(printing->out, "%3u  node %u%s%s\n", number, node, what != NULL ? " " : "", what != NULL ? what : "");
+        fprintf(printing->out, "%3u  node %u %s\n", number, node, what);
 }
 
 static void print_crashed(void *context, uint32_t node, uint32_t kept, uint32_t written)

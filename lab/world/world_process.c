@@ -6,6 +6,7 @@
  *
  * A doomed process dies inside its next run: after a turn whose output was cut at any message for each peer, and with
  * its log write not begun, or in flight and so lost, kept or torn. */
+#include <stdckdint.h>
 #include <string.h>
 
 #include "base/address_space.h"
@@ -48,7 +49,7 @@ enum {
 static int64_t drift_of(const struct clock *clock, int64_t elapsed_ns)
 {
     int64_t product;
-    if (!__builtin_mul_overflow(elapsed_ns, clock->drift_ppb, &product))
+    if (!ckd_mul(&product, elapsed_ns, clock->drift_ppb))
         return product / NS_PER_S;
     return elapsed_ns / NS_PER_S * clock->drift_ppb + elapsed_ns % NS_PER_S * clock->drift_ppb / NS_PER_S;
 }

@@ -124,7 +124,7 @@ static int read_head(struct span item, struct recording_head *head, char *why, s
 
 static void take_tuning(struct reader *reader, struct tuning *tuning)
 {
-#define TAKE_TUNING(field) tuning->field = (__typeof__(tuning->field))take_u64(reader);
+#define TAKE_TUNING(field) tuning->field = (typeof(tuning->field))take_u64(reader);
     RECORDING_TUNING(TAKE_TUNING)
 #undef TAKE_TUNING
 }

@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -51,8 +52,8 @@ static bool number_parse(const char *text, enum option_kind kind, uint64_t *out)
     const char *name = decimals > 0 ? end + 1 + decimals : end;
     for (const struct unit *unit = units[kind]; unit->name != NULL; unit++)
         if (strcasecmp(unit->name, name) == 0 && (decimals == 0 || (name[0] != '\0' && unit->factor > 1)))
-            return !__builtin_mul_overflow((uint64_t)number, unit->factor, out) &&
-                   !__builtin_add_overflow(*out, fraction_of(unit->factor, end + 1, decimals), out);
+            return !ckd_mul(out, (uint64_t)number, unit->factor) &&
+                   !ckd_add(out, *out, fraction_of(unit->factor, end + 1, decimals));
     return false;
 }
 

@@ -1,6 +1,8 @@
 /* Merging journals (trace_merge.h). The next item is the earliest of those that do not wait for their sending. */
 #include "trace/trace_merge.h"
 
+#include <stdckdint.h>
+
 #include "base/hash.h"
 #include "base/map.h"
 #include "base/time.h"
@@ -56,7 +58,7 @@ static const struct trace_item *item_at(const struct cursor *cursor)
 static int64_t time_of(const struct trace_part *part, uint32_t item)
 {
     int64_t at_ns;
-    bool absurd = __builtin_sub_overflow(part->trace.items[item].at_ns, part->zero_ns, &at_ns) || at_ns > INT64_MAX / 2;
+    bool absurd = ckd_sub(&at_ns, part->trace.items[item].at_ns, part->zero_ns) || at_ns > INT64_MAX / 2;
     return absurd || at_ns < 0 ? -1 : at_ns;
 }
 

@@ -17,7 +17,7 @@
 int lesson_site_write(const struct lesson_index *index, const struct lesson_paths *paths, const char *module,
                       const char *folder);
 
-/* The files of web/lessons/, made part of the program by cmake/lessons.cmake. */
+/* The files of web/lessons/. */
 extern const unsigned char lesson_site_style[], lesson_site_script[];
 extern const size_t lesson_site_style_size, lesson_site_script_size;
 

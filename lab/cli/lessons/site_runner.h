@@ -42,7 +42,7 @@ void site_exercises_free(struct site_exercises *exercises);
 void site_exercise_write_page(FILE *out, const struct site_exercise *exercise);
 void site_exercises_write_list(FILE *out);
 
-/* The files of web/lessons/, made part of the program by cmake/runner.cmake. */
+/* The files of web/lessons/, each with a zero at its end. */
 extern const unsigned char runner_style[], runner_script[], runner_frame[], runner_frame_script[];
 
 #endif

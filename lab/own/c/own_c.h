@@ -12,10 +12,6 @@
 
 enum { OWN_FRAMES_MAX = 24, OWN_PLACE_SIZE = 64 };
 
-/* The text of include/lockstep_protocol.h, so that the program needs no development package. */
-extern const unsigned char own_header[];
-extern const size_t own_header_size;
-
 /* Compiles, checks and opens the file. Returns the handle of dlopen(), or NULL. The bytes of the file, and of the
  * headers of its own that it includes, are mixed into `digest`. `file` gets a descriptor of the library. */
 void *own_compile(const char *path, uint64_t *digest, int *file, char *why);

@@ -33,6 +33,11 @@ enum { FLAG_COUNT = sizeof flags / sizeof flags[0] };
 /* A local variable that is never set then has the same absurd value in every run. gcc has this since version 12. */
 static const char fill_variables[] = "-ftrivial-auto-var-init=pattern";
 
+/* The program holds the header, so that it needs no development package. */
+static const unsigned char header[] = {
+#embed "../../../include/lockstep_protocol.h"
+};
+
 struct workshop {
     char folder[PATH_MAX], header[PATH_MAX + 32], library[PATH_MAX + 32];
     char sources[PATH_MAX + 32]; /* the compiler lists the files that it has read there, as a rule for make */
@@ -87,7 +92,7 @@ static void swap_handlers(void (*from)(int), void (*to)(int))
 static bool write_header(const struct workshop *workshop, const char *path, char *why)
 {
     FILE *out = fopen(workshop->header, "w");
-    bool written = out != NULL && fwrite(own_header, 1, own_header_size, out) == own_header_size;
+    bool written = out != NULL && fwrite(header, 1, sizeof header, out) == sizeof header;
     if (out != NULL && fclose(out) == 0 && written)
         return true;
     return own_refuse(why, path, "cannot write in %.100s: %s; set TMPDIR to another folder", workshop->folder,

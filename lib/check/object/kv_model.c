@@ -1,6 +1,8 @@
 /* The sequential specification of a key: Redis' string commands. */
 #include "lib/check/object/kv_model.h"
 
+#include <stdckdint.h>
+
 /* What the specification says, to be compared with what was seen. */
 struct outcome {
     uint32_t next;
@@ -39,7 +41,7 @@ static struct outcome incr(struct history *history, const struct history_operati
             return (struct outcome){.next = state, .kind = HISTORY_ERROR};
         number = entry->number;
     }
-    if (__builtin_add_overflow(number, operation->number, &number))
+    if (ckd_add(&number, number, operation->number))
         return (struct outcome){.next = state, .kind = HISTORY_ERROR};
     return integer_of(intern_integer(&history->values, number), number);
 }

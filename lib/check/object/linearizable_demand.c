@@ -1,6 +1,7 @@
 /* What answers demand: a read that showed a value needs a moment at which the key held just that value. When the last
  * operation that could bring the value about is linearized, and the value is about to be overwritten while such a read
  * is still to come, the search has failed already and need not wait for the read's deadline. */
+#include <stdckdint.h>
 #include <string.h>
 
 #include "lib/check/object/linearizable_internal.h"
@@ -31,8 +32,7 @@ static void describe_incr(struct task *task, struct history *history)
     const struct history_operation *operation = task->operation;
     int64_t before;
     task->passive = operation->answer_kind == HISTORY_ERROR;
-    if (operation->answer_kind != HISTORY_INTEGER ||
-        __builtin_sub_overflow(operation->integer, operation->number, &before))
+    if (operation->answer_kind != HISTORY_INTEGER || ckd_sub(&before, operation->integer, operation->number))
         return;
     task->product = intern_integer(&history->values, operation->integer);
     if (before != 0)
@@ -142,7 +142,7 @@ static bool may_produce(const struct history *history, const struct task *task, 
 static int64_t sum_of_sizes(int64_t a, int64_t b)
 {
     int64_t sum;
-    bool over = b == INT64_MIN || __builtin_add_overflow(a, b < 0 ? -b : b, &sum);
+    bool over = b == INT64_MIN || ckd_add(&sum, a, b < 0 ? -b : b);
     return over ? INT64_MAX : sum;
 }
 
@@ -182,7 +182,7 @@ static bool may_count(const struct key_history *key, int64_t from, struct span t
     for (; at < text.size && at < 19 && text.data[at] >= '0' && text.data[at] <= '9'; at++) {
         number = number * 10 + (text.data[at] - '0');
         int64_t distance;
-        bool far = __builtin_sub_overflow(minus ? -number : number, from, &distance) || distance == INT64_MIN ||
+        bool far = ckd_sub(&distance, minus ? -number : number, from) || distance == INT64_MIN ||
                    (distance < 0 ? -distance : distance) - 1 > key->open_incr;
         if (!far)
             return true;

@@ -1,6 +1,7 @@
 /* Objects as sequential specifications: what each function answers and does in a state. A state is interned bytes: of a
  * set, queue and stack its elements' ids, of a multi-register pairs of register and value, of a mutex and a counter one
  * number. */
+#include <stdckdint.h>
 #include <string.h>
 
 #include "lib/check/object/object_internal.h"
@@ -214,7 +215,7 @@ static bool counter_apply(struct history *history, const struct history_operatio
     *next = state;
     if (operation->function == OBJECT_READ)
         return !answered(operation) || operation->integer == count;
-    if (__builtin_add_overflow(count, operation->number, &count))
+    if (ckd_add(&count, count, operation->number))
         return false;
     *next = count == 0 ? KV_NOTHING : intern_id(&history->values, span_of(&count, sizeof count));
     history->incomplete = history->incomplete || *next == INTERN_NONE;

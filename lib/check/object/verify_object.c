@@ -1,5 +1,6 @@
 /* A second opinion on witnesses of single objects: executes the order on plain objects, one operation after the other,
  * and compares times. It shares nothing with the search, and reads the record by itself. */
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -143,9 +144,8 @@ static bool do_counter(struct verifier *verifier, const struct record_operation 
     int64_t *number = &verifier->plain.number;
     if (named(verifier, operation, "read"))
         return !ok || record_integer_of(verifier->record, operation->answered) == *number;
-    return !__builtin_add_overflow(
-        *number, is_null(verifier, operation->called) ? 1 : record_integer_of(verifier->record, operation->called),
-        number);
+    return !ckd_add(number, *number,
+                    is_null(verifier, operation->called) ? 1 : record_integer_of(verifier->record, operation->called));
 }
 
 /* One micro-operation: true when it fits. */
@@ -242,7 +242,7 @@ static bool do_incr(struct verifier *verifier, const struct record_operation *op
     if (!is_null(verifier, operation->called))
         by = record_integer_of(verifier->record, operation->called);
     bool whole = !plain->full || number_parse_i64(buffer_span(&plain->bytes), &number);
-    if (!whole || __builtin_add_overflow(number, by, &number))
+    if (!whole || ckd_add(&number, number, by))
         return !ok || is_kind(verifier, operation->answered, VALUE_MAP);
     put(plain, span_of(room, number_print_i64(room, number)));
     return counted(verifier, operation, ok, number);

@@ -2,6 +2,8 @@
  *
  * A result outside the bounds changes nothing, not even the expiry, unless SATURATE moves it to the nearest bound. The
  * limits of the type are the bounds by default. */
+#include <stdckdint.h>
+
 #include "service/kv/kv_float.h"
 #include "service/kv/kv_option.h"
 
@@ -108,12 +110,11 @@ static const char *add_integers(const struct increment *increment, const struct 
     int64_t lower = increment->lower.amount.integer, upper = increment->upper.amount.integer;
     if (entry != NULL && !number_parse_i64(entry_value(entry), &old))
         return KV_ERROR_INTEGER;
-    bool overflows = __builtin_add_overflow(old, by, &sum);
+    bool overflows = ckd_add(&sum, old, by);
     bool above = overflows ? by > 0 : sum > upper, below = overflows ? by < 0 : sum < lower;
     out->refused = (above || below) && !increment->saturates;
     out->value.integer = out->refused ? old : above ? upper : below ? lower : sum;
-    return __builtin_sub_overflow(out->value.integer, old, &out->added.integer) ? "ERR applied increment would overflow"
-                                                                                : NULL;
+    return ckd_sub(&out->added.integer, out->value.integer, old) ? "ERR applied increment would overflow" : NULL;
 }
 
 static const char *add_reals(struct kv *kv, const struct increment *increment, const struct entry *entry,

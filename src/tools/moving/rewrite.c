@@ -1,6 +1,8 @@
 /* Turns the commands that Redis propagates into those of a client (rewrite.h). */
 #include "tools/moving/rewrite.h"
 
+#include <stdckdint.h>
+
 static const int64_t HELD_MS_MAX = INT64_MAX / 2; /* what is later stays as it is */
 
 int64_t rewrite_held_ms(int64_t ms)
@@ -119,7 +121,7 @@ static void hold(struct request_words *words, struct timed timed, struct rewriti
     int64_t time, ms;
     find_option(words, &timed);
     if (timed.unit_ms == 0 || timed.place >= words->count || !number_parse_i64(words->at[timed.place], &time) ||
-        __builtin_mul_overflow(time, timed.unit_ms, &ms))
+        ckd_mul(&ms, time, timed.unit_ms))
         return;
     words->at[timed.place] = span_of(out->digits, number_print_i64(out->digits, rewrite_held_ms(ms) / timed.unit_ms));
     *(timed.of_fields ? &out->fields_held : &out->key_held) = true;

@@ -1,4 +1,4 @@
-/* The files of web/dashboard/, which cmake/dashboard.cmake puts into the program. */
+/* The files of web/dashboard/. */
 #ifndef LOCKSTEP_CLI_WATCH_DASHBOARD_FILES_H
 #define LOCKSTEP_CLI_WATCH_DASHBOARD_FILES_H
 

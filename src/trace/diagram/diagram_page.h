@@ -1,4 +1,4 @@
-/* The texts of web/viewer/, made part of the library by cmake/viewer.cmake: the page's style, body and script. */
+/* The texts of web/viewer/: the page's style, body and script. */
 #ifndef LOCKSTEP_LAB_DIAGRAM_PAGE_H
 #define LOCKSTEP_LAB_DIAGRAM_PAGE_H
 

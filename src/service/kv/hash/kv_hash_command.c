@@ -1,4 +1,6 @@
 /* Commands on hashes that name no deadline. Setting a field takes its deadline away; computing with it does not. */
+#include <stdckdint.h>
+
 #include "service/kv/hash/kv_hash.h"
 #include "service/kv/kv_draw.h"
 #include "service/kv/kv_float.h"
@@ -69,7 +71,7 @@ void kv_hincrby(struct kv_call *call)
         return;
     if (kv_hash_get(&hash, name, &field) && !number_parse_i64(field.value, &number)) {
         kv_call_error(call, "ERR hash value is not an integer");
-    } else if (__builtin_add_overflow(number, by, &number)) {
+    } else if (ckd_add(&number, number, by)) {
         kv_call_error(call, KV_ERROR_OVERFLOW);
     } else {
         char text[NUMBER_INTEGER_SIZE_MAX];
