@@ -8,6 +8,7 @@ set(CMAKE_C_EXTENSIONS OFF)
 set(browser_options ${LOCKSTEP_OPTIMISATION} -ffp-contract=off -fvisibility=hidden -D_DEFAULT_SOURCE
   -idirafter/usr/include -ffile-prefix-map=${PROJECT_SOURCE_DIR}/=)
 add_compile_options(${browser_options} -Werror=shift-count-overflow -Werror=constant-conversion)
+list(APPEND CMAKE_C_IMPLICIT_INCLUDE_DIRECTORIES /usr/include) # or pkg-config would put it first
 include(cmake/module.cmake)
 include(cmake/browser_libraries.cmake)
 include(cmake/protobuf.cmake)
@@ -29,6 +30,8 @@ lockstep_module(trace EXCEPT "${left_out}" LIBRARIES lockstep_libraries
 target_sources(lockstep_trace PRIVATE src/admin/table.c src/tools/option.c src/tools/subcommand.c src/tools/words.c)
 target_include_directories(lockstep_trace PUBLIC ${PROJECT_SOURCE_DIR})
 add_dependencies(lockstep_trace lockstep_etcd_proto)
+# Otherwise clang renames main(), and Emscripten does not find it.
+set_source_files_properties(lab/browser/main.c PROPERTIES COMPILE_OPTIONS -ffreestanding)
 set_source_files_properties(lab/browser/memory.c lab/search/campaign_runner.c PROPERTIES
   COMPILE_DEFINITIONS MAP_UNINITIALIZED=0x4000000)
 
