@@ -96,7 +96,6 @@ struct lockstep_station_options {
     void *changed_context;
 };
 
-void lockstep_station_options_init(struct lockstep_station_options *options);
 void lockstep_station_options_init_sized(struct lockstep_station_options *options, size_t size);
 #define lockstep_station_options_init(options) lockstep_station_options_init_sized((options), sizeof *(options))
 

@@ -346,7 +346,7 @@ static void drop_pieces(struct buffer *inbox)
     inbox->size = kept;
 }
 
-/* That is a caller with an older library, or behind a network that drops full datagrams. */
+/* That is a caller behind a network that drops full datagrams. */
 static void a_caller_that_takes_no_pieces_does_not_wait_for_ever(void **state)
 {
     (void)state;

@@ -12,9 +12,8 @@
  *
  * The shared station may have restarted. Then those with a past are a minority, and there may have been a view without
  * them. So their state counts only as a claim while one of its members is absent. A guarded group waits for every
- * absent station, since any may have joined it in that view.
- *
- * Stations of older releases skip these words. While one of them is present nobody waits, so that all decide alike. */
+ * absent station, since any may have joined it in that view. A station of release 1.0 does not know this rule, so it is
+ * off while one of them is present, and all decide alike. */
 #include "lib/group/station_internal.h"
 
 static uint32_t with_state(const struct group *group)
@@ -39,7 +38,6 @@ void keepers_view(struct lockstep_station *station, const struct effect_view *vi
         uint32_t remembering = 0;
         for (uint32_t rest = station->present; rest != 0; rest &= rest - 1) {
             const struct peer *peer = &station->peers[set_first(rest)];
-            self->used &= peer->knows_keepers;
             self->doubts_gaps &= peer->doubts_gaps;
             remembering |= peer->known != 0 ? set_of(set_first(rest)) : 0;
             self->best_known = peer->known > self->best_known ? peer->known : self->best_known;

@@ -148,28 +148,13 @@ static bool has_room(const struct lockstep_group *own)
            (own->group->transfer.donor == 0 || own->sent_meanwhile < transfer_allowance(own));
 }
 
-/* Who arrives later is taken in behind all that is queued now. And before the first view nobody is known. */
-static int admit_large(const struct lockstep_group *own)
-{
-    const struct lockstep_station *station = own->station;
-    if (station->spec.member_count > 1 && (!own->begun || station->epoch != 0))
-        return LOCKSTEP_ERROR_BUSY;
-    for (uint32_t rest = station->present & ~station->self; rest != 0; rest &= rest - 1)
-        if (!station->peers[set_first(rest)].takes_large)
-            return LOCKSTEP_ERROR_TOO_LARGE;
-    return LOCKSTEP_OK;
-}
-
 static int multicast(struct lockstep_group *own, unsigned manner, const struct lockstep_part *parts, size_t count,
                      size_t size)
 {
     struct lockstep_station *station = own->station;
     if (station->failure != NULL || own->leaving != STAYING)
         return LOCKSTEP_ERROR_CLOSED;
-    int admitted = size > LOCKSTEP_MESSAGE_BYTES_MAX ? admit_large(own) : LOCKSTEP_OK;
-    if (admitted == LOCKSTEP_ERROR_TOO_LARGE)
-        return admitted;
-    if (admitted != LOCKSTEP_OK || !has_room(own)) {
+    if (!has_room(own)) {
         table_list(&station->table, own->group, CHORE_ROOM);
         return LOCKSTEP_ERROR_BUSY;
     }

@@ -50,7 +50,7 @@ void parcels_start(struct parcels *self, uint64_t life);
 void parcels_free(struct parcels *self);
 
 bool parcels_hold(const struct parcels *self, const struct parcel_label *label);
-/* That station has lately shown that it knows parcels. An older library does not. */
+/* A piece or a GOT has lately come from that station. Some networks drop all full datagrams. */
 bool parcels_reach(const struct parcels *self, uint32_t station);
 /* Copies a message, unless the same is under way. Without memory it is lost. Nothing leaves before parcels_turn. */
 void parcels_add(struct parcels *self, const struct parcel_label *label, struct span head, struct span tail);

@@ -168,7 +168,7 @@ static void announce(struct lockstep_station *station)
             membership_announce(station->table.groups[i]->own);
     keepers_announce(station);
     struct word_told told = {station->epoch, station->circle, station->tag, station->leads};
-    uint8_t known[10] = {0};
+    uint8_t known[TOLD_DATA_SIZE_MIN + 1] = {0};
     store_u64(known, station->keepers.known);
     station_say_with(station, WORD_TOLD, span_of(NULL, 0), &told, span_of(known, sizeof known));
 }
@@ -241,11 +241,13 @@ static void hear_told(struct lockstep_station *station, uint32_t place, const st
     const struct word_told *told = &word->fields.told;
     if (station->epoch == 0 || told->epoch != station->epoch)
         return;
+    if (word->data.size < TOLD_DATA_SIZE_MIN) {
+        station_fail(station, "another station runs a release before 1.0; stop all stations, and upgrade them together");
+        return;
+    }
     station->peers[place].told = *told;
-    station->peers[place].knows_keepers = word->data.size >= 8;
-    station->peers[place].known = word->data.size >= 8 ? load_u64(word->data.data) : 0;
-    station->peers[place].takes_large = word->data.size > 8;
-    station->peers[place].doubts_gaps = word->data.size > 9;
+    station->peers[place].known = load_u64(word->data.data);
+    station->peers[place].doubts_gaps = word->data.size > TOLD_DATA_SIZE_MIN;
     station->told |= set_of(place);
     /* One asks for the view. Should that one fail, a view comes anyway. */
     if ((station->present & ~station->told) == 0 && set_of(set_first(station->present)) == station->self)

@@ -167,9 +167,7 @@ const char *station_failure(const struct lockstep_station *station);
 
 enum { STATION_LARGE_BYTES_MAX = 64 << 20 };
 
-/* As lockstep_group_multicast_parts, up to that size. Older releases would drop a message beyond
- * LOCKSTEP_MESSAGE_BYTES_MAX. So that is LOCKSTEP_ERROR_TOO_LARGE while one of them is present, and LOCKSTEP_ERROR_BUSY
- * while the station does not know who is. */
+/* As lockstep_group_multicast_parts, up to that size. */
 int station_multicast_large(struct lockstep_group *group, enum lockstep_order order, enum lockstep_level level,
                             const struct lockstep_part *parts, size_t count);
 

@@ -143,10 +143,8 @@ struct station_watch {
 
 struct peer {
     struct word_told told;
-    bool knows_keepers;   /* its TOLD had data, */
-    uint64_t known;       /* which is this */
-    bool takes_large;     /* and more than that: see station_multicast_large */
-    bool doubts_gaps;     /* and still more: see keepers_doubt */
+    uint64_t known;       /* from the data of its TOLD */
+    bool doubts_gaps;     /* likewise: see keepers_doubt */
     struct buffer pieces; /* of its large message, so far */
 };
 

@@ -189,25 +189,33 @@ static void the_largest_message_passes_the_smallest_datagrams(void **unused)
     }
 }
 
-static void a_large_message_is_sent_only_when_all_take_it(void **unused)
+static void a_large_message_may_be_sent_before_the_first_view(void **unused)
 {
     (void)unused;
     begin((struct station_options){0}, 2);
     const struct lockstep_part parts[] = {{bytes, sizeof bytes}, {bytes, MIB}};
     assert_int_equal(join(3, NULL), LOCKSTEP_OK);
     struct lockstep_group *group = members[3].group;
-    assert_int_equal(station_multicast_large(group, LOCKSTEP_AGREED, LOCKSTEP_SAFE, parts, 2), LOCKSTEP_ERROR_BUSY);
-    trio_run(&trio, 100);
-    assert_int_equal(members[3].rooms, 1);
     assert_int_equal(station_multicast_large(group, LOCKSTEP_AGREED, LOCKSTEP_SAFE, parts, 2), LOCKSTEP_OK);
     trio_run(&trio, 1000);
     for (uint32_t id = 1; id <= TRIO; id++) {
         assert_int_equal(members[id].messages, 1);
         assert_int_equal(members[id].crc, crc32c(crc32c(0, bytes, sizeof bytes), bytes, MIB));
     }
-    station_of(3)->peers[0].takes_large = false;
-    assert_int_equal(station_multicast_large(group, LOCKSTEP_AGREED, LOCKSTEP_SAFE, parts, 2),
-                     LOCKSTEP_ERROR_TOO_LARGE);
+}
+
+static void a_station_stops_when_it_meets_a_release_before_1_0(void **unused)
+{
+    (void)unused;
+    begin((struct station_options){0}, 0);
+    struct lockstep_station *station = station_of(1);
+    struct word told = {.kind = WORD_TOLD, .fields.told.epoch = station->epoch = 7, .data = span_of(bytes, 9)};
+    roll_hear(station, 1, &told);
+    assert_null(station_failure(station));
+    assert_false(station->peers[1].doubts_gaps);
+    told.data.size = 0;
+    roll_hear(station, 2, &told);
+    assert_non_null(strstr(station_failure(station), "before 1.0"));
 }
 
 static uint64_t cast_until_busy(uint32_t id)
@@ -675,7 +683,8 @@ int main(void)
         cmocka_unit_test(views_tell_who_came_and_went_and_why),
         cmocka_unit_test(a_lost_peer_is_not_waited_for),
         cmocka_unit_test(the_largest_message_passes_the_smallest_datagrams),
-        cmocka_unit_test(a_large_message_is_sent_only_when_all_take_it),
+        cmocka_unit_test(a_large_message_may_be_sent_before_the_first_view),
+        cmocka_unit_test(a_station_stops_when_it_meets_a_release_before_1_0),
         cmocka_unit_test(a_full_queue_is_busy_until_there_is_room),
         cmocka_unit_test(a_large_state_comes_while_others_send),
         cmocka_unit_test(a_far_member_waits_for_full_queues_only_once),

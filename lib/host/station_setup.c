@@ -26,13 +26,8 @@ void lockstep_station_options_init_sized(struct lockstep_station_options *option
     memcpy(options, &defaults, size < sizeof defaults ? size : sizeof defaults);
 }
 
-/* For bindings that cannot use the macro. */
+/* The shortest structure that a program or a binding may have; it does not grow. */
 static const size_t SIZE_FIRST = offsetof(struct lockstep_station_options, log_context) + sizeof(void *);
-
-void(lockstep_station_options_init)(struct lockstep_station_options *options)
-{
-    lockstep_station_options_init_sized(options, SIZE_FIRST);
-}
 
 struct why {
     char *text;

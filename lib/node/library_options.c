@@ -8,7 +8,7 @@
 #include "base/time.h"
 #include "node/last_resort.h"
 
-/* What programs of the first release were built with; it does not grow. */
+/* The shortest structure that a program or a binding may have; it does not grow. */
 static const size_t SIZE_FIRST = offsetof(struct lockstep_options, protocol);
 _Static_assert(offsetof(struct lockstep_options, protocol) % sizeof(uint64_t) == 0,
                "later fields begin behind its padding");
@@ -21,12 +21,6 @@ void lockstep_options_init_sized(struct lockstep_options *options, size_t size)
     const struct lockstep_options defaults = {.size = size, .id = 1};
     memset(options, 0, size);
     memcpy(options, &defaults, size < sizeof defaults ? size : sizeof defaults);
-}
-
-/* Programs of the first release call it, and have room for what there was then. */
-void(lockstep_options_init)(struct lockstep_options *options)
-{
-    lockstep_options_init_sized(options, SIZE_FIRST);
 }
 
 static bool is_zero(const char *bytes, size_t size)
