@@ -20,7 +20,7 @@ import time
 import redis
 
 from support import waiting
-from support.ports import free_ports
+from support.ports import PEERS_ABOVE, free_ports
 from support.program import serve_cluster_clients_too
 
 PROGRAM = os.environ["LOCKSTEP_PROGRAM"]
@@ -128,14 +128,27 @@ def forward(port, to):
     return listener
 
 
-def ports_before(root):
-    """Clusters of the first release listened on the clients' port + 10000, and something forwarded to it."""
+def only_the_port_in_peers(root):
     port = free_ports(4)
-    forwarders = [forward(port + 2 + n, port + 10000 + n) for n in (0, 1)]
-    nodes = [Node(root, f"before-{n}", n, port + n - 1, "--peers", peers_of((port + 2, port + 3))) for n in (1, 2)]
+    nodes = [Node(root, f"only-{n}", n, port + n - 1, "--peers", peers_of((port + 2, port + 3))) for n in (1, 2)]
     for node in nodes:
         node.serves()
-        node.says("another process here has", "unless something forwards to it")
+        with socket.socket() as probe:
+            check(probe.connect_ex(("127.0.0.1", node.port + PEERS_ABOVE)) != 0, "a second port for nodes is open")
+    end_all(nodes)
+
+
+def forwarded_ports(root):
+    port = free_ports(4)
+    forwarders = [forward(port + 2 + n, port + PEERS_ABOVE + n) for n in (0, 1)]
+    peers = "--peers", peers_of((port + 2, port + 3))
+    refused = Node(root, "forwarded-1", 1, port, *peers)
+    check(refused.process.wait(20) != 0, "it has started without its port")
+    refused.says("is in use", "--peer-listen")
+    nodes = [Node(root, f"forwarded-{n}", n, port + n - 1, *peers, "--peer-listen",
+                  f"127.0.0.1:{port + PEERS_ABOVE + n - 1}") for n in (1, 2)]
+    for node in nodes:
+        node.serves()
     end_all(nodes)
     for each in forwarders:
         each.close()
@@ -143,8 +156,12 @@ def ports_before(root):
 
 def clients_ports_in_peers(root):
     port = free_ports(3)
-    nodes = [Node(root, f"swapped-{n}", n, port + n - 1, "--peers", peers_of(range(port, port + 3))) for n in (1, 2, 3)]
-    nodes[0].says("node 1", "whose port is that of --listen")
+    peers = "--peers", peers_of(range(port, port + 3))
+    refused = Node(root, "swapped-1", 1, port, *peers)
+    check(refused.process.wait(20) != 0, "it has started with one port for clients and nodes")
+    refused.says("whose port is that of --listen")
+    nodes = [Node(root, f"swapped-{n}", n, port + n - 1, *peers, "--peer-listen",
+                  f"127.0.0.1:{port + PEERS_ABOVE + n - 1}") for n in (1, 2, 3)]
     nodes[0].says("connects to the port for clients of node 1")
     nodes[2].says("node 1 at", "refuses this one: that is its port for clients")
     shows(f"127.0.0.1:{port + 2}", "node 3: node 1 at", "port for clients")
@@ -298,7 +315,7 @@ def main():
         return
     word = sys.argv[1] if len(sys.argv) > 1 else ""
     root = tempfile.mkdtemp(prefix="lockstep-peers-")
-    alone = (ports_before, clients_ports_in_peers, on_v6, in_own_network)
+    alone = (only_the_port_in_peers, forwarded_ports, clients_ports_in_peers, on_v6, in_own_network)
     together = (client_at_the_nodes_port, number_taken, gateways_number_taken, wrong_addresses)
     try:
         for part in alone:

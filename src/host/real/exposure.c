@@ -68,7 +68,7 @@ static struct exposure look(const struct real_host *host)
         exposure.open |= OPEN_REDIS;
     if (reads && (etcd.port != 0 || (etcd.tls_port != 0 && !certifies)))
         exposure.open |= OPEN_ETCD;
-    if (tls->cluster != TLS_YES && !host->options.protected_mode && is_remote(host->peer_listen[0]) &&
+    if (tls->cluster != TLS_YES && !host->options.protected_mode && is_remote(host->peer_listen) &&
         !front_demands_peer_secret(host->front))
         exposure.open |= OPEN_PEER;
     return exposure;
@@ -92,7 +92,7 @@ void exposure_tell(struct real_host *host)
         report(&host->report, REPORT_WARNING,
                "the etcd port demands a certificate or a login, but the peer port %s demands neither: whoever reaches "
                "it can read all of etcd's keys. Set tls-cluster yes",
-               host->peer_listen[0]);
+               host->peer_listen);
 }
 
 void exposure_print(const struct real_host *host, struct buffer *out)

@@ -402,7 +402,7 @@ static int make_transport(struct real_host *host, char *why, size_t why_size)
         .report = &host->report,
         .self = host->options.id,
         .client = host->options.gateway,
-        .listen = {host->peer_listen[0], host->peer_listen[1]},
+        .listen = host->peer_listen,
         .peers = peers,
         .peer_count = count,
         .named = &host->named,

@@ -1,9 +1,6 @@
 /* At which addresses a node is reached (host_internal.h).
  *
- * Others dial what --peers says, so without --peer-listen the node listens on the port of its own entry there. The
- * first release listened on the clients' port + 10000, whatever the entry said, and clusters were set up for that, with
- * something that forwards from the one port to the other. So that port is opened too where it can be, and nothing
- * depends on it alone unless the other cannot be had. */
+ * Others dial what --peers says, so without --peer-listen the node listens on the port of its own entry there. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <stdio.h>
@@ -167,34 +164,14 @@ static int choose_peer_listen(struct real_host *host, const char *name, int clie
 {
     const char *entry = "";
     int in_peers = port_in_peers(host, &entry), port = in_peers != 0 ? in_peers : real_host_peer_port(client_port);
-    int port_before = client_port + PEER_PORT_OFFSET;
-    char *first = host->peer_listen[0], *second = host->peer_listen[1];
-    size_t size = sizeof host->peer_listen[0];
-    print(first, size, name, port);
-    if (port_before <= PORT_MAX && port_before != port)
-        print(second, size, name, port_before);
-    int status = port != client_port ? check_address(host, first, "--peer-listen", why, why_size) : ERROR_BUSY;
-    if (status != ERROR_BUSY)
-        return status;
-    char sentence[1024];
-    if (second[0] == '\0' || check_address(host, second, "--peer-listen", sentence, sizeof sentence) != OK) {
-        if (port == client_port)
-            snprintf(why, why_size,
-                     "--peers gives this node the address %s, whose port is that of --listen, for clients: name "
-                     "another one there, for the other nodes",
-                     entry);
-        return ERROR_BUSY;
-    }
-    if (in_peers != 0)
-        report(
-            &host->report, REPORT_WARNING,
-            "--peers gives node %u the address %s, whose port %s; so it listens for the other nodes at %s: name that in every "
-            "node's --peers, unless something forwards to it",
-            host->options.id, entry,
-            port == client_port ? "is that of --listen, for clients" : "another process here has", second);
-    memcpy(first, second, size);
-    second[0] = '\0';
-    return OK;
+    print(host->peer_listen, sizeof host->peer_listen, name, port);
+    if (port != client_port)
+        return check_address(host, host->peer_listen, "--peer-listen", why, why_size);
+    snprintf(why, why_size,
+             "--peers gives this node the address %s, whose port is that of --listen, for clients: name another one "
+             "there, for the other nodes. If something forwards from that address, give its target in --peer-listen",
+             entry);
+    return ERROR_BUSY;
 }
 
 /* 0: it has none for clients. */
@@ -208,11 +185,11 @@ static int client_port_of(const struct host_options *options, char name[SOCKET_H
 /* Where it listens for nodes, or would. */
 static void note_peer_address(struct real_host *host)
 {
-    char name[SOCKET_HOST_SIZE_MAX], usual[sizeof host->peer_listen[0]] = "";
+    char name[SOCKET_HOST_SIZE_MAX], usual[sizeof host->peer_listen] = "";
     int port = client_port_of(&host->options, name);
     if (port != 0)
         print(usual, sizeof usual, name, real_host_peer_port(port));
-    const char *const choices[] = {usual, host->options.peer_listen, host->peer_listen[0],
+    const char *const choices[] = {usual, host->options.peer_listen, host->peer_listen,
                                    members_address(&host->named, host->options.id)};
     for (size_t i = 0; i < sizeof choices / sizeof choices[0]; i++)
         if (choices[i] != NULL && choices[i][0] != '\0')
@@ -226,7 +203,7 @@ int host_choose_peer_listen(struct real_host *host, char *why, size_t why_size)
     char name[SOCKET_HOST_SIZE_MAX];
     int port = client_port_of(&host->options, name), status = ERROR_INVALID;
     if (given != NULL && given[0] != '\0') {
-        snprintf(host->peer_listen[0], sizeof host->peer_listen[0], "%s", given);
+        snprintf(host->peer_listen, sizeof host->peer_listen, "%s", given);
         status = check_address(host, given, "--peer-listen", why, why_size);
     } else if (port != 0) {
         status = choose_peer_listen(host, name, port, why, why_size);

@@ -115,7 +115,7 @@ struct real_host {
     uint32_t client_count;
     uint32_t missing[MEMBERS_MAX]; /* of --init-without */
     uint32_t missing_count;
-    char peer_listen[2][280]; /* for other nodes; "": nowhere. The second one only if it is free */
+    char peer_listen[280];    /* for other nodes; "": nowhere */
     char client_address[280]; /* at which others find this node; "": it has no socket for clients */
 
     struct client_host more_hosts[CLIENT_HOSTS_MAX];

@@ -37,10 +37,10 @@ bool host_gateway(void *context, uint32_t place, struct seat *out)
 bool host_expect_nodes(void *context, const char *local, char *why, size_t why_size)
 {
     struct real_host *host = context;
-    if (host->peer_listen[0][0] == '\0' &&
+    if (host->peer_listen[0] == '\0' &&
         (host_choose_peer_listen(host, why, why_size) != OK ||
-         transport_listen(host->transport, host->peer_listen[0], why, why_size) != OK)) {
-        host->peer_listen[0][0] = '\0';
+         transport_listen(host->transport, host->peer_listen, why, why_size) != OK)) {
+        host->peer_listen[0] = '\0';
         return false;
     }
     members_address_narrow(host->peer_address, sizeof host->peer_address, local);

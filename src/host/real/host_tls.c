@@ -145,11 +145,11 @@ static bool may_follow(const struct real_host *host, const struct tls_settings *
     bool opens = host->tls->cluster == TLS_YES && next->cluster != TLS_YES;
     if (untimely(next) != NULL && (next->fingerprint != host->tls->fingerprint || untimely(host->tls) == NULL))
         snprintf(why, why_size, "the certificate %s or its CA %s", next->texts[TLS_CERT_FILE], untimely(next));
-    else if (opens && host->options.protected_mode && is_remote(host->peer_listen[0]))
+    else if (opens && host->options.protected_mode && is_remote(host->peer_listen))
         snprintf(why, why_size,
                  "only tls-cluster yes guards %s from other machines; a start with --protected-mode no "
                  "accepts less",
-                 host->peer_listen[0]);
+                 host->peer_listen);
     else
         return serves_fronts(host, next, why, why_size);
     return false;

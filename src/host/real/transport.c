@@ -311,9 +311,10 @@ static bool on_accept_failure(void *context, int error)
     return false;
 }
 
-static int start_listening(struct transport *transport, struct acceptor **acceptor, const char *text, char *why,
-                           size_t why_size)
+int transport_listen(struct transport *transport, const char *text, char *why, size_t why_size)
 {
+    if (transport->closing)
+        return OK;
     struct socket_address address;
     int status = socket_address_resolve(text, &address, why, why_size);
     if (status != OK)
@@ -332,30 +333,8 @@ static int start_listening(struct transport *transport, struct acceptor **accept
         return ERROR_BUSY;
     }
     struct acceptor_handler handler = {transport, on_accepted, on_accept_failure, ACCEPTED_PER_TURN_MAX};
-    *acceptor = acceptor_open(transport->loop, listener, handler);
-    return *acceptor != NULL ? OK : ERROR_NO_MEMORY;
-}
-
-static int listen_for_peers(struct transport *transport, const char *const texts[2], char *why, size_t why_size)
-{
-    for (int i = 0; i < 2; i++) {
-        char sentence[512];
-        if (texts[i] == NULL || texts[i][0] == '\0')
-            continue;
-        int status = start_listening(transport, &transport->listeners[i], texts[i], sentence, sizeof sentence);
-        if (status != OK && i == 0) {
-            snprintf(why, why_size, "%s", sentence);
-            return status;
-        }
-    }
-    return OK;
-}
-
-int transport_listen(struct transport *transport, const char *address, char *why, size_t why_size)
-{
-    if (transport->closing)
-        return OK;
-    return start_listening(transport, &transport->listeners[0], address, why, why_size);
+    transport->listener = acceptor_open(transport->loop, listener, handler);
+    return transport->listener != NULL ? OK : ERROR_NO_MEMORY;
 }
 
 /* ---- all of it ---- */
@@ -391,8 +370,8 @@ int transport_create(struct transport **out, const struct transport_options *opt
         transport->peer_count += peers[i] != NULL;
         status = peers[i] != NULL ? OK : ERROR_NO_MEMORY;
     }
-    if (status == OK && !options->client)
-        status = listen_for_peers(transport, options->listen, why, why_size);
+    if (status == OK && !options->client && options->listen != NULL && options->listen[0] != '\0')
+        status = transport_listen(transport, options->listen, why, why_size);
     if (status != OK) {
         transport_free(transport);
         return status;
@@ -415,10 +394,8 @@ void transport_close(struct transport *transport)
         return;
     transport->closing = true;
     uv_close((uv_handle_t *)&transport->timer, NULL);
-    for (int i = 0; i < 2; i++) {
-        acceptor_close(transport->listeners[i]);
-        transport->listeners[i] = NULL;
-    }
+    acceptor_close(transport->listener);
+    transport->listener = NULL;
     while (transport->strangers != NULL)
         link_close(transport->strangers);
     for (uint32_t i = 0; i < transport->peer_count; i++)

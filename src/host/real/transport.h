@@ -41,8 +41,8 @@ struct transport_options {
     struct report *report;
     uint32_t self;
     bool client;        /* it is no node of the cluster, and dials them all */
-    /* "host:port"; borrowed for the call. NULL or "": nobody dials it. The second one is done without if it is taken */
-    const char *listen[2];
+    /* "host:port"; borrowed for the call. NULL or "": nobody dials it */
+    const char *listen;
     const struct transport_peer *peers; /* borrowed for the call */
     uint32_t peer_count;
     const struct members *named; /* whose addresses count before those of the roster; borrowed; NULL: none */
@@ -73,7 +73,7 @@ struct transport_counters {
 /* Listens, and begins to dial. 0, or a negative error with a sentence in `why`. */
 int transport_create(struct transport **out, const struct transport_options *options, char *why, size_t why_size);
 /* For one that was made without a port. The same. */
-int transport_listen(struct transport *transport, const char *address, char *why, size_t why_size);
+int transport_listen(struct transport *transport, const char *text, char *why, size_t why_size);
 /* After node_turn: who has become a peer of the node is dialled, who is none any more is disconnected. */
 void transport_follow(struct transport *transport);
 /* After node_turn: the received bytes that the node has taken may go. */

@@ -79,7 +79,7 @@ struct transport {
     uint64_t followed, followed_rosters; /* version of the directory; node_roster_changes */
     uint64_t link_changes;               /* node_link_changes */
     bool settled;                        /* nothing changes until one of these does */
-    struct acceptor *listeners[2];
+    struct acceptor *listener;
     uv_timer_t timer;
     struct pulse pulse;
     struct front *front;  /* which knows the peer secret; may be NULL */

@@ -60,7 +60,7 @@ static void start(uint32_t id, const char *other)
         .loop = &both.loops[id - 1],
         .node = bench_machine(both.bench, id)->node,
         .self = id,
-        .listen = {both.addresses[id - 1]},
+        .listen = both.addresses[id - 1],
         .peers = &peer,
         .peer_count = 1,
         .signs = signs,

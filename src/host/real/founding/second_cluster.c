@@ -75,10 +75,10 @@ int second_cluster_listen(struct real_host *host, bool was_empty, char *why, siz
 {
     char unused[512];
     /* A cluster of one needs that port for nothing else, so it does without if the port is taken or not allowed. */
-    if (host->peer_listen[0][0] == '\0' && node_may_give_way(host->node))
+    if (host->peer_listen[0] == '\0' && node_may_give_way(host->node))
         (void)host_expect_nodes(host, "", unused, sizeof unused);
     bool founds = host->node_options.init || host->node_options.founds;
-    if (!was_empty || !founds || host->peer_listen[0][0] == '\0')
+    if (!was_empty || !founds || host->peer_listen[0] == '\0')
         return OK;
     for (int64_t end_ns = clock_monotone_ns() + LISTEN_MS * NS_PER_MS; !host->failed && clock_monotone_ns() < end_ns;) {
         usleep(LOOK_US);
