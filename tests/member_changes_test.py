@@ -437,23 +437,36 @@ def all_change_options(cluster):
     shutil.copy(os.path.join(other, "node-101"), os.path.join(joined.data, "keys"))
     both = {5: run("keys", "show", "--dir", keys), 101: run("keys", "show", "--dir", other)}
     cluster.end()
-    for options, expected in [("--gateways 101 --signatures yes", (False, both)),
-                              ("--gateways 101,5 --override-joined yes", (False, both)),
-                              ("--gateways 101 --signatures yes --override-joined yes", (True, {101: both[101]}))]:
-        joined.start(*options.split())
+    empty = os.path.join(cluster.root, "empty.conf")
+    with open(empty, "w", encoding="utf-8") as file:
+        file.write('gateways ""\n')
+    for options, expected in [((), (False, {5: both[5]})),
+                              (("--gateways", "101,5"), (False, both)),
+                              (("--config", empty), (False, {})),
+                              (("--signatures", "yes"), (True, {5: both[5]})),
+                              (("--gateways", "101", "--signatures", "yes"), (True, {101: both[101]}))]:
+        joined.start(*options)
         until("it listens", lambda: joined.process.poll() is not None or ask(joined.port, "PING") == "PONG")
         assert joined.process.poll() is None and settings_of(joined) == expected, options
         joined.kill()
     assert joined.said("serves gateway 5")
-    assert "node-102" in refused(*joined.arguments, "--override-joined", "yes", "--gateways", "102")
+    assert "node-102" in refused(*joined.arguments, "--gateways", "102")
+    said = subprocess.run([PROGRAM, *joined.arguments], env={**os.environ, "LOCKSTEP_OVERRIDE_JOINED": "yes"},
+                          capture_output=True, text=True, check=False, timeout=30)
+    assert said.returncode != 0 and "LOCKSTEP_GATEWAYS" in said.stderr, said
 
     for node in cluster.nodes.values():
         kept = node.arguments if node is joined else node.arguments[:node.arguments.index("--gateways")]
-        node.arguments = [*kept, "--signatures", "yes", "--override-joined", "yes"]
+        node.arguments = [*kept, "--signatures", "yes", "--gateways", ""]
     cluster.start(*cluster.nodes.values())
     cluster.do("leader", "transfer", new)
     later, = cluster.join()
     assert settings_of(cluster.nodes[later]) == settings_of(joined) == (True, {})
+    cluster.nodes[later].kill()
+    cluster.nodes[later].start("--signatures", "no")
+    until("it has its own value", lambda: ask(cluster.nodes[later].port, "PING") == "PONG")
+    assert settings_of(cluster.nodes[later]) == (False, {})
+    cluster.nodes.pop(later).kill()
 
     # The stored key must not stand in the way of a new one. Without node 3, a quorum needs the node that has joined.
     for name in "secret", "node-5":

@@ -88,7 +88,6 @@ VERDICTS = {
     "gateways": Verdict("101", safe="102"),
     "adversary": Verdict(refused="{root}/missing"),
     "init": Verdict("yes", safe="no"),
-    "override-joined": Verdict(safe="yes"),
     "init-without": Verdict(safe="{others}"),
     "accept-loss": Verdict(safe="12345678"),
     "original-level": Verdict(safe="1"),

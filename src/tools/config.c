@@ -6,6 +6,7 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/error.h"
 #include "tools/config_findings.h"
@@ -38,6 +39,14 @@ static bool names_service(const struct option *option, const char *value)
 
 static bool environment_read(struct config *config, char *why, size_t why_size)
 {
+    /* If this one were skipped like other unknown variables, the node would again serve gateways that it had dropped. */
+    const char *overrides = getenv("LOCKSTEP_OVERRIDE_JOINED");
+    if (!config->host.gateway && overrides != NULL && strcasecmp(overrides, "yes") == 0) {
+        snprintf(why, why_size,
+                 "environment variable LOCKSTEP_OVERRIDE_JOINED is no option: set LOCKSTEP_GATEWAYS, which may be "
+                 "empty, and LOCKSTEP_SIGNATURES instead");
+        return false;
+    }
     for (const struct option *option = config_options; option->name != NULL; option++) {
         char variable[64], sentence[512];
         if (strcmp(option->name, "port") == 0)
@@ -171,13 +180,16 @@ int config_read(struct config **out, const struct subcommand *command, int argc,
     config->host.settings = config->settings;
     config->host.setting_places = config->places;
     uint32_t usual_id = config->host.id;
-    config->host.id = 0; /* which no option can give */
+    config->host.id = 0;                  /* which no option can give */
+    config->host.signatures = UINT32_MAX; /* likewise */
     if (!all_read(config, argc, argv, why, why_size)) {
         config_free(config);
         return ERROR_INVALID;
     }
     config->host.id_given = config->host.id != 0;
     config->host.id = config->host.id_given ? config->host.id : usual_id;
+    config->host.signatures_given = config->host.signatures != UINT32_MAX;
+    config->host.signatures = config->host.signatures == 1;
     parameters_fill(config);
     *out = config;
     return OK;

@@ -97,13 +97,12 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
     {"keys", 0, OPTION_TEXT, "DIR", AT(keys),
      .help = "the directory of the keys that PBFT needs; see `lockstep help keys` (default: DATA/keys)"},
     {"signatures", 0, OPTION_YES_NO, "yes|no", AT(signatures),
-     .help = "authenticate PBFT's messages with signatures instead of MACs; it must be the same on every node"},
+     .help = "authenticate PBFT's messages with signatures instead of MACs; it must be the same on every node. "
+             "Without it, a node that has joined keeps the value that it got from the cluster"},
     {"gateways", 0, OPTION_LIST, "101,102,...", AT(clients), .also = "clients", .only = "server",
      .help = "the ids of the gateways that the node knows from the start; under PBFT each needs its file node-N among "
-             "the keys. The usual way is GROUP.ENROL, which needs no restart"},
-    {"override-joined", 0, OPTION_YES_NO, "yes|no", AT(overrides_joined), .only = "server",
-     .help = "make a node that has joined use only its own --signatures and --gateways, as a founder does. Otherwise "
-             "it keeps the values that it got from the cluster, and its --gateways adds to them"},
+             "the keys. The usual way is GROUP.ENROL, which needs no restart. At a node that has joined it replaces "
+             "the list that the node got from the cluster, even if it is empty"},
     {"adversary", 0, OPTION_TEXT, "FILE", AT(adversary), .only = "server",
      .help = "a script that makes this node Byzantine; only builds for tests accept it"},
     {"init", 0, OPTION_YES_NO, "yes|no", AT(init), .only = "server",

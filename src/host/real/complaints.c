@@ -73,8 +73,8 @@ static void unproven(struct real_host *host, uint32_t place, const struct node_p
         report(&host->report, REPORT_WARNING,
                "dropped %" PRIu64 " messages of %s %" PRIu32 " whose proof is not their sender's: %s%s", peer->unproven,
                peer->client ? "gateway" : "node", peer->node, remedy,
-               host->joins && !host->options.overrides_joined
-                   ? ". This node has joined, so its own --signatures counts only with --override-joined yes"
+               host->joins && !host->options.signatures_given
+                   ? ". Without --signatures, this node keeps the value that it got when it joined"
                    : "");
 }
 

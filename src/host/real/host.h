@@ -66,8 +66,8 @@ struct host_options {
     const char *protocol;     /* by which the nodes agree; the same on all of them */
     uint32_t vote;            /* gateway: answers that are compared, where the protocol masks crashes alone; else 0 */
     const char *keys;         /* directory of keys (proof_sodium.h); NULL or "": DATA/keys */
-    bool signatures;          /* prove messages by signatures rather than MACs; the same on all nodes */
-    bool overrides_joined;    /* `signatures` and `clients` replace what the node was told when it joined */
+    uint32_t signatures;      /* 1: prove messages by signatures rather than MACs; the same on all nodes */
+    bool signatures_given;    /* else a node that has joined keeps what it was told, as it does if `clients` is NULL */
     const char *clients;      /* "101,102": gateways that are enrolled from the start; NULL or "": none */
     const char *adversary;    /* script of a node that lies (adversary.h); builds for tests only; NULL: none */
     const char *config_file;  /* shown, and named in errors; NULL: none */

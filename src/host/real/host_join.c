@@ -217,42 +217,18 @@ static void take_members(struct real_host *host)
     }
 }
 
-static bool has_gateway(const struct real_host *host, uint32_t node)
-{
-    for (uint32_t i = 0; i < host->client_count; i++)
-        if (host->client_ids[i] == node)
-            return true;
-    return false;
-}
-
-/* Whoever has taken a gateway out of --gateways may believe that it is gone. */
-static void tell_unlisted_gateways(struct real_host *host)
-{
-    const struct joining *joining = &host->joining;
-    for (uint32_t i = 0; i < joining->gateway_count; i++)
-        if (!has_gateway(host, joining->gateways[i].node))
-            report(&host->report, REPORT_NOTICE,
-                   "node %u serves gateway %u, as its cluster did when it joined; with --override-joined yes, its own "
-                   "--gateways and --signatures count instead",
-                   joining->node, joining->gateways[i].node);
-}
-
-static void add_gateway(struct real_host *host, uint32_t node)
-{
-    if (!has_gateway(host, node) && host->client_count < DIRECTORY_CLIENTS_MAX)
-        host->client_ids[host->client_count++] = node;
-}
-
-/* Those that it was told of come first, unless they are overridden, and then those of its own options. */
+/* Whoever has taken out --gateways altogether may believe that they are gone. */
 static void take_gateways(struct real_host *host)
 {
-    uint32_t own[DIRECTORY_CLIENTS_MAX], own_count = host->client_count;
-    memcpy(own, host->client_ids, sizeof own);
-    host->client_count = host->options.overrides_joined ? 0 : host->joining.gateway_count;
-    for (uint32_t i = 0; i < host->client_count; i++)
-        host->client_ids[i] = host->joining.gateways[i].node;
-    for (uint32_t i = 0; i < own_count; i++)
-        add_gateway(host, own[i]);
+    const struct joining *joining = &host->joining;
+    host->client_count = joining->gateway_count;
+    for (uint32_t i = 0; i < joining->gateway_count; i++) {
+        host->client_ids[i] = joining->gateways[i].node;
+        report(&host->report, REPORT_NOTICE,
+               "node %u serves gateway %u, as its cluster did when it joined; --gateways replaces that list, and "
+               "--gateways \"\" empties it",
+               joining->node, joining->gateways[i].node);
+    }
 }
 
 int host_join(struct real_host *host, char *why, size_t why_size)
@@ -265,13 +241,12 @@ int host_join(struct real_host *host, char *why, size_t why_size)
     options->id = joining->node;
     options->cluster_name = joining->name;
     options->protocol = joining->protocol;
-    if (!options->overrides_joined) {
+    if (!options->signatures_given)
         options->signatures = joining->signatures;
-        tell_unlisted_gateways(host);
-    }
+    if (options->clients == NULL)
+        take_gateways(host);
     options->init = false;
     take_members(host);
-    take_gateways(host);
     return OK;
 }
 

@@ -93,7 +93,7 @@ static bool check_ids(const struct pursuit *pursuit, const struct wish *wish)
             return pursuit_fail(
                 pursuit,
                 "%u is a gateway, which is a member of no group; to remove it, stop it and send "
-                "`GROUP.EXPEL %u`, or take it out of --gateways (with --override-joined yes at nodes that have joined)",
+                "`GROUP.EXPEL %u`, or give all nodes a --gateways without it",
                 id, id);
         if (node_set_has(&wish->come, id) && id < view->next)
             return pursuit_fail(pursuit,
