@@ -24,7 +24,7 @@ from watching_cluster import in_background
 
 PATIENCE_S = 90
 PORTS = 7  # for the nodes of one site; as many follow for proxies
-HEAD = re.compile(r"(?:critical|warning|hint) (\S+): (.*?)(?: \[([\w-]+)\])?")
+HEAD = re.compile(r"(?:critical|warning|hint) (\S+): (.*)")
 STEP = re.compile(r"      \$ (.*?(?:# on node (\d+))?)")
 STAND_INS = """
 timedatectl() { [ "$*" = 'set-ntp true' ] && dd if=/dev/zero of=faults bs=8 count=1 conv=notrunc status=none; }
@@ -189,7 +189,7 @@ class Site:
         found, steps = [], None
         for line in result.stdout.splitlines():
             if head := HEAD.fullmatch(line):
-                found.append((head[3] or head[1], head[2], {}))
+                found.append((head[1], head[2], {}))
             elif step := STEP.fullmatch(line):
                 steps.append((step[1], int(step[2] or 0)))
             elif line.startswith("    ") and line.endswith(":"):

@@ -12,7 +12,7 @@ RUNBOOK = (SOURCE / PAGE).read_text(encoding="utf-8")
 RULES = (SOURCE / "packaging/monitoring/alerts.yml").read_text(encoding="utf-8")
 HEADER = (SOURCE / "src/tools/watch/findings.h").read_text(encoding="utf-8")
 ALERTS = dict(rule.split("\n", 1) for rule in RULES.split("- alert: ")[1:])
-FINDINGS = re.findall(r'X\(\w+,\s*"([\w-]+)",\s*"([\w-]+)",\s*"(\w+)"\)', HEADER)
+FINDINGS = re.findall(r'X\(\w+,\s*"([\w-]+)",\s*"(\w+)"\)', HEADER)
 SCREEN_LINES = 24
 
 
@@ -35,9 +35,9 @@ class Runbook(unittest.TestCase):
     def test_each_finding_has_an_entry_under_its_severity(self):
         sections = {"critical": "Critical findings", "warning": "Warnings", "hint": "Hints"}
         self.assertEqual(len(FINDINGS), len(re.findall(r"(?m)^ +X\(", HEADER)))
-        self.assertEqual({severity for _, _, severity in FINDINGS}, set(sections))
+        self.assertEqual({severity for _, severity in FINDINGS}, set(sections))
         for severity, section in sections.items():
-            self.assertCountEqual(entries(section), [f"`{name}`" for name, _, its in FINDINGS if its == severity])
+            self.assertCountEqual(entries(section), [f"`{name}`" for name, its in FINDINGS if its == severity])
 
     def test_each_entry_says_something_on_one_screen(self):
         for section in parts(RUNBOOK, "##"):
@@ -45,12 +45,6 @@ class Runbook(unittest.TestCase):
                 with self.subTest(name):
                     self.assertGreaterEqual(len(re.findall(r"\.\s", text)), 2, "what it means, and what to do")
                     self.assertLess(len(text.splitlines()), SCREEN_LINES)
-
-    def test_the_reference_has_the_kinds(self):
-        page = (SOURCE / "docs/reference/monitoring.md").read_text(encoding="utf-8")
-        rows = re.findall(r"(?m)^\| `([\w-]+)` \|(.*)", parts(page, "##")["Kinds of findings"])
-        self.assertCountEqual([(name, kind) for kind, names in rows for name in re.findall(r"`([\w-]+)`", names)],
-                              [(name, kind) for name, kind, _ in FINDINGS if name != kind])
 
 
 if __name__ == "__main__":

@@ -93,7 +93,7 @@ def check_disk(asked, sick):
 
 
 def check_clock_and_settings(asked, sick):
-    assert not asked.finds("wrong-clock", sick.number) and not asked.finds("setting", sick.number, "maxmemory")
+    assert not asked.finds("wrong-clock", sick.number) and not asked.finds("maxmemory-differs", sick.number)
     sick.suffer(clock_s=-90)
     named(asked, "wrong-clock", sick.number, "90 s behind", "chrony")
     assert not asked.finds("wrong-clock", asked.number)
@@ -108,8 +108,9 @@ def check_clock_and_settings(asked, sick):
     sick.suffer()
     until("the clock is right again", lambda: not asked.finds("wrong-clock", sick.number))
     sick.client.config_set("maxmemory", 1)
-    named(asked, "setting", sick.number, "writes get OOM", "maxmemory-policy")
-    named(asked, "setting", sick.number, "lets in more", "the same maxmemory")
+    named(asked, "memory-full", sick.number, "writes get OOM", "maxmemory-policy")
+    assert metric(sick, 'findings{kind="memory-full",severity="critical"}') == 1
+    named(asked, "maxmemory-differs", sick.number, "lets in more", "the same maxmemory")
     sick.client.config_set("maxmemory", 0)
 
 
@@ -151,7 +152,7 @@ def a_cluster_falls_apart(folder):
         check_disk(one, three)
         check_top(one, two)
         two.process.kill()
-        named(three, "no-leader", 3, "group default", "quorum")
+        named(three, "no-quorum", 3, "group default", "quorum")
         status, text = three.get("/readyz")
         assert status == 503 and "[-]linearizable_read failed" in text, text
         assert three.get("/livez") == (200, "ok\n")
@@ -161,7 +162,7 @@ def a_cluster_falls_apart(folder):
 def the_network_goes_gray(folder):
     network = Network(0.15)
     with cluster(folder, network, "--election-timeout", "1s", "--request-timeout", "1500ms") as (one, two, three):
-        named(one, "setting", 2, "request-timeout", "Raise --request-timeout")
+        named(one, "request-timeout-short", 2, "request-timeout", "Raise --request-timeout")
         network.slow = [{1, 3}]
         named(two, "bad-link", 1, "nodes 1 and 3: round trips take", "route")
         assert not two.finds("gray-peer", 3) and not two.finds("gray-peer", 1)
@@ -181,7 +182,7 @@ def a_directory_fills(folder):
         return
     with node.running(within=within):
         node.wait_ready()
-        named(node, "setting", 1, "on tmpfs", "to a disk")
+        named(node, "data-on-tmpfs", 1, "on tmpfs", "to a disk")
         assert not node.finds("little-room", 1)
         ballast = pathlib.Path(f"/proc/{node.process.pid}/root{node.data}/ballast")
         ballast.write_bytes(bytes(int(metric(node, "disk_free_bytes")) - (3 << 20)))
@@ -203,7 +204,7 @@ def a_directory_fills(folder):
 def the_loop_hangs(folder):
     with Node(folder).running("--disk-slow", "60s", "--record", f"{folder}/recordings") as node:
         node.wait_ready()
-        named(node, "setting", 1, "grows without limit", "without --record")
+        named(node, "recording", 1, "grows without limit", "without --record")
         node.suffer(write_ms=10**6)
         send_write(node)
         until("it is not alive", lambda: "[-]loop failed" in node.get("/livez")[1])

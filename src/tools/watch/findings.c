@@ -14,14 +14,14 @@ enum { DAY_S = 86400, CERTIFICATE_DAYS = 14 };
 enum { DRIFT_PPM_MAX = 500 };       /* NTP cannot correct a clock that drifts more */
 enum { TIME_AHEAD_MS_MAX = 10000 }; /* a smaller lead of the agreed time is gone within two minutes */
 
-#define FINDING_ROW(id, name, kind, severity) {name, kind, severity},
+#define FINDING_ROW(id, name, severity) {name, severity},
 static const struct {
-    const char *name, *kind, *severity;
+    const char *name, *severity;
 } declared[] = {FINDINGS(FINDING_ROW)};
 
-const char *finding_kind(enum finding finding)
+const char *finding_name(enum finding finding)
 {
-    return declared[finding].kind;
+    return declared[finding].name;
 }
 
 const char *finding_severity(enum finding finding)
@@ -46,7 +46,7 @@ json_t *finding_add(const struct exam *exam, enum finding finding, uint32_t node
     va_end(arguments);
     const char *end = strrchr(text, '\n'), *advice = end != NULL ? end + 1 : "";
     json_t *made = json_pack("{s:s, s:s, s:s, s:I, s:o, s:o, s:[], s:{}}", "name", declared[finding].name, "kind",
-                             declared[finding].kind, "severity", declared[finding].severity, "node", (json_int_t)node,
+                             declared[finding].name, "severity", declared[finding].severity, "node", (json_int_t)node,
                              "what", printable(text, end != NULL ? (size_t)(end - text) : strlen(text)), "advice",
                              printable(advice, strlen(advice)), "remedies", "variables");
     return json_array_append_new(exam->found, made) == 0 ? made : NULL;

@@ -9,70 +9,70 @@
 
 #include "admin/figures.h"
 
-/* Name, kind and severity, in the order in which the findings should be mended. Programs rely on names and kinds. */
+/* Name and severity, in the order in which the findings should be mended. Programs rely on the names. */
 #define FINDINGS(X)                                                                                                    \
-    X(SUPERSEDED, "superseded", "superseded", "critical")                                                              \
-    X(TWO_CLUSTERS, "two-clusters", "two-clusters", "critical")                                                        \
-    X(DOWN, "down", "down", "critical")                                                                                \
-    X(CUT_OFF, "cut-off", "cut-off", "critical")                                                                       \
-    X(STALLED_DISK, "stalled-disk", "stalled-disk", "critical")                                                        \
-    X(FULL_DIRECTORY, "full-directory", "full-directory", "critical")                                                  \
-    X(NOT_FORMED, "not-formed", "no-leader", "critical")                                                               \
-    X(NO_QUORUM, "no-quorum", "no-leader", "critical")                                                                 \
-    X(NO_LEADER, "no-leader", "no-leader", "critical")                                                                 \
-    X(WRONG_KEYS, "wrong-keys", "no-read", "critical")                                                                 \
-    X(NO_READ, "no-read", "no-read", "critical")                                                                       \
-    X(OLD_GATEWAY, "old-gateway", "old-gateway", "critical")                                                           \
-    X(PAUSED, "paused", "paused", "critical")                                                                          \
-    X(MEMORY_FULL, "memory-full", "setting", "critical")                                                               \
-    X(WRONG_ANSWERS, "wrong-answers", "wrong-answers", "critical")                                                     \
-    X(DATA_DIFFERS, "data-differs", "data-differs", "critical")                                                        \
-    X(IN_DOUBT, "in-doubt", "in-doubt", "critical")                                                                    \
-    X(MIRROR, "mirror-degraded", "mirror-degraded", "warning")                                                         \
-    X(SLOW_DISK, "slow-disk", "slow-disk", "warning")                                                                  \
-    X(ROT, "rot", "rot", "warning")                                                                                    \
-    X(GRAY_PEER, "gray-peer", "gray-peer", "warning")                                                                  \
-    X(BAD_LINK, "bad-link", "bad-link", "warning")                                                                     \
-    X(WRONG_CLOCK, "wrong-clock", "wrong-clock", "warning")                                                            \
-    X(LITTLE_ROOM, "little-room", "little-room", "warning")                                                            \
-    X(CHECKPOINT_FAILED, "checkpoint-failed", "little-room", "warning")                                                \
-    X(UNFINISHED_CHANGE, "unfinished-change", "unfinished-change", "warning")                                          \
-    X(LEARNER, "learner", "no-vote", "warning")                                                                        \
-    X(NO_VOTE, "no-vote", "no-vote", "warning")                                                                        \
-    X(DEGRADED, "degraded", "degraded", "warning")                                                                     \
-    X(FAILURE_DOMAIN, "failure-domain", "degraded", "warning")                                                         \
-    X(LONG_TRANSACTION, "long-transaction", "long-transaction", "warning")                                             \
-    X(UNCONFIRMED_TRANSACTION, "unconfirmed-transaction", "long-transaction", "warning")                               \
-    X(ROUTE_STUCK, "route-stuck", "route-stuck", "warning")                                                            \
-    X(NOT_ASKED, "not-asked", "not-asked", "warning")                                                                  \
-    X(ETCD_EXPOSED, "etcd-keys-exposed", "setting", "warning")                                                         \
-    X(RELOAD_FAILED, "certificate-not-reloaded", "certificate", "warning")                                             \
-    X(CERTIFICATE, "certificate", "certificate", "warning")                                                            \
-    X(REQUEST_TIMEOUT, "request-timeout-short", "setting", "warning")                                                  \
-    X(ELECTION_TIMEOUT, "election-timeout-short", "setting", "warning")                                                \
-    X(MAXMEMORY_ABOVE_LIMIT, "maxmemory-above-limit", "setting", "warning")                                            \
-    X(MAXMEMORY_DIFFERS, "maxmemory-differs", "setting", "warning")                                                    \
-    X(OPTIONS_IGNORED, "options-ignored", "setting", "warning")                                                        \
-    X(MEMORY_NEARLY_FULL, "memory-nearly-full", "setting", "warning")                                                  \
-    X(MQTT_BACKLOG, "mqtt-backlog", "setting", "warning")                                                              \
-    X(LARGE_PREFIX, "large-prefix", "setting", "warning") \
-    X(MAXCLIENTS, "maxclients-nearly-used", "setting", "warning")                                                      \
-    X(NAME_TAKEN, "group-name-taken", "setting", "warning")                                                            \
-    X(DNS_WITHOUT_NAMES, "dns-without-names", "setting", "warning")                                                    \
-    X(RECORDING, "recording", "setting", "warning")                                                                    \
-    X(TMPFS, "data-on-tmpfs", "setting", "warning") \
-    X(SMALL_GROUP, "small-group", "small-group", "hint") \
-    X(CROSSING_PREFIX, "crossing-prefix", "crossing-prefix", "hint")
-#define FINDING_ENUM(id, name, kind, severity) FINDING_##id,
+    X(SUPERSEDED, "superseded", "critical")                                                                            \
+    X(TWO_CLUSTERS, "two-clusters", "critical")                                                                        \
+    X(DOWN, "down", "critical")                                                                                        \
+    X(CUT_OFF, "cut-off", "critical")                                                                                  \
+    X(STALLED_DISK, "stalled-disk", "critical")                                                                        \
+    X(FULL_DIRECTORY, "full-directory", "critical")                                                                    \
+    X(NOT_FORMED, "not-formed", "critical")                                                                            \
+    X(NO_QUORUM, "no-quorum", "critical")                                                                              \
+    X(NO_LEADER, "no-leader", "critical")                                                                              \
+    X(WRONG_KEYS, "wrong-keys", "critical")                                                                            \
+    X(NO_READ, "no-read", "critical")                                                                                  \
+    X(OLD_GATEWAY, "old-gateway", "critical")                                                                          \
+    X(PAUSED, "paused", "critical")                                                                                    \
+    X(MEMORY_FULL, "memory-full", "critical")                                                                          \
+    X(WRONG_ANSWERS, "wrong-answers", "critical")                                                                      \
+    X(DATA_DIFFERS, "data-differs", "critical")                                                                        \
+    X(IN_DOUBT, "in-doubt", "critical")                                                                                \
+    X(MIRROR, "mirror-degraded", "warning")                                                                            \
+    X(SLOW_DISK, "slow-disk", "warning")                                                                               \
+    X(ROT, "rot", "warning")                                                                                           \
+    X(GRAY_PEER, "gray-peer", "warning")                                                                               \
+    X(BAD_LINK, "bad-link", "warning")                                                                                 \
+    X(WRONG_CLOCK, "wrong-clock", "warning")                                                                           \
+    X(LITTLE_ROOM, "little-room", "warning")                                                                           \
+    X(CHECKPOINT_FAILED, "checkpoint-failed", "warning")                                                               \
+    X(UNFINISHED_CHANGE, "unfinished-change", "warning")                                                               \
+    X(LEARNER, "learner", "warning")                                                                                   \
+    X(NO_VOTE, "no-vote", "warning")                                                                                   \
+    X(DEGRADED, "degraded", "warning")                                                                                 \
+    X(FAILURE_DOMAIN, "failure-domain", "warning")                                                                     \
+    X(LONG_TRANSACTION, "long-transaction", "warning")                                                                 \
+    X(UNCONFIRMED_TRANSACTION, "unconfirmed-transaction", "warning")                                                   \
+    X(ROUTE_STUCK, "route-stuck", "warning")                                                                           \
+    X(NOT_ASKED, "not-asked", "warning")                                                                               \
+    X(ETCD_EXPOSED, "etcd-keys-exposed", "warning")                                                                    \
+    X(RELOAD_FAILED, "certificate-not-reloaded", "warning")                                                            \
+    X(CERTIFICATE, "certificate", "warning")                                                                           \
+    X(REQUEST_TIMEOUT, "request-timeout-short", "warning")                                                             \
+    X(ELECTION_TIMEOUT, "election-timeout-short", "warning")                                                           \
+    X(MAXMEMORY_ABOVE_LIMIT, "maxmemory-above-limit", "warning")                                                       \
+    X(MAXMEMORY_DIFFERS, "maxmemory-differs", "warning")                                                               \
+    X(OPTIONS_IGNORED, "options-ignored", "warning")                                                                   \
+    X(MEMORY_NEARLY_FULL, "memory-nearly-full", "warning")                                                             \
+    X(MQTT_BACKLOG, "mqtt-backlog", "warning")                                                                         \
+    X(LARGE_PREFIX, "large-prefix", "warning")                                                                         \
+    X(MAXCLIENTS, "maxclients-nearly-used", "warning")                                                                 \
+    X(NAME_TAKEN, "group-name-taken", "warning")                                                                       \
+    X(DNS_WITHOUT_NAMES, "dns-without-names", "warning")                                                               \
+    X(RECORDING, "recording", "warning")                                                                               \
+    X(TMPFS, "data-on-tmpfs", "warning")                                                                               \
+    X(SMALL_GROUP, "small-group", "hint")                                                                              \
+    X(CROSSING_PREFIX, "crossing-prefix", "hint")
+#define FINDING_ENUM(id, name, severity) FINDING_##id,
 enum finding { FINDINGS(FINDING_ENUM) FINDING_COUNT };
 
-const char *finding_kind(enum finding finding);
+const char *finding_name(enum finding finding);
 const char *finding_severity(enum finding finding);
 /* How many of the findings are not hints. A hint says how a sound cluster could be faster or safer. */
 size_t findings_count_faults(const json_t *findings);
 
-/* An array of {name, kind, severity, node, what, advice, remedies, variables} in the order above; remedies.h describes
- * the last two. The nodes may be one alone: then it is what that one can tell. */
+/* An array of {name, kind, severity, node, what, advice, remedies, variables} in the order above. The kind repeats
+ * the name, and remedies.h describes the last two. The nodes may be one alone: then it is what that one can tell. */
 json_t *findings_of(const json_t *nodes);
 
 /* What is wrong with a node's connection to one of its peers, in a few words; "": nothing. */

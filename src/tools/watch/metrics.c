@@ -267,21 +267,12 @@ static void write_metric(FILE *out, const struct metric *metric, const json_t *f
     }
 }
 
-static bool has_labels(enum finding finding, const char *kind, const char *severity)
+static void write_findings(FILE *out, const json_t *findings, enum finding which)
 {
-    return strcmp(finding_kind(finding), kind) == 0 && strcmp(finding_severity(finding), severity) == 0;
-}
-
-/* Findings with the same kind and severity share one sample, which is written for the first of them. */
-static void write_findings(FILE *out, const json_t *findings, enum finding first)
-{
-    for (enum finding earlier = 0; earlier < first; earlier++)
-        if (has_labels(earlier, finding_kind(first), finding_severity(first)))
-            return;
     unsigned count = 0;
     FOR_EACH (finding, findings)
-        count += has_labels(first, figure_text(finding, "kind"), figure_text(finding, "severity"));
-    write_sample(out, "findings", "", LABELS("kind", finding_kind(first), "severity", finding_severity(first)), count);
+        count += strcmp(figure_text(finding, "name"), finding_name(which)) == 0;
+    write_sample(out, "findings", "", LABELS("kind", finding_name(which), "severity", finding_severity(which)), count);
 }
 
 void metrics_write(FILE *out, const json_t *figures, const json_t *findings)

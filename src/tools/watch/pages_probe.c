@@ -34,10 +34,10 @@ static json_t *own_findings(const struct page *page)
     return findings;
 }
 
-static const char *found(const json_t *findings, enum finding kind)
+static const char *found(const json_t *findings, enum finding which)
 {
     FOR_EACH (finding, findings)
-        if (strcmp(figure_text(finding, "kind"), finding_kind(kind)) == 0)
+        if (strcmp(figure_text(finding, "name"), finding_name(which)) == 0)
             return figure_text(finding, "what");
     return NULL;
 }
@@ -81,13 +81,14 @@ unsigned page_readyz(struct page *page)
         return write_checks(page, &(struct check){"loop", page_unseen(page)}, 1);
     char why[LOOKOUT_TEXT_SIZE];
     json_t *findings = own_findings(page);
+    const char *learner = found(findings, FINDING_LEARNER);
     const struct check checks[] = {
         {"loop", NULL},
         {"linearizable_read", lookout_read(page->watch->lookout, why) ? NULL : why},
         {"disk", found(findings, FINDING_STALLED_DISK)},
         {"log", found(findings, FINDING_FULL_DIRECTORY)},
         {"staying", departure(page->look.figures)},
-        {"vote", found(findings, FINDING_NO_VOTE)},
+        {"vote", learner != NULL ? learner : found(findings, FINDING_NO_VOTE)},
         {"copies", unfilled_copy(page->look.figures)},
         {"certificate", certificate_fault(page->look.figures)},
     };

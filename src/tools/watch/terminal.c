@@ -55,9 +55,5 @@ void terminal_finding(FILE *out, const json_t *finding)
     const char *severity = figure_text(finding, "severity");
     const char *style = strcmp(severity, "critical") == 0 ? "1;31" : strcmp(severity, "hint") == 0 ? "1;36" : "1;33";
     terminal_styled(out, style, severity);
-    const char *kind = figure_text(finding, "kind"), *name = figure_text(finding, "name");
-    fprintf(out, " %s: %s", kind, figure_text(finding, "what"));
-    if (strcmp(kind, name) != 0)
-        fprintf(out, " [%s]", name);
-    fputc('\n', out);
+    fprintf(out, " %s: %s\n", figure_text(finding, "name"), figure_text(finding, "what"));
 }
