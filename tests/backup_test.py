@@ -146,7 +146,7 @@ def going_back(site):
 
     stream = subprocess.check_output([PROGRAM, "backup", "save", "-", "-p", str(new + 1)], stderr=subprocess.PIPE)
     data = site.folder()
-    subprocess.run([PROGRAM, "backup", "restore", "-", "--data", data, "--nodes", "1", "--protocol", "paxos"],
+    subprocess.run([PROGRAM, "restore", "-", "--data", data, "--nodes", "1", "--protocol", "paxos"],
                    input=stream, capture_output=True, check=True)
     assert digest(site.serve(data, 1, "--protocol", "paxos")) == digest(new + 1)
     assert "nothing is overwritten" in refused("restore", site.file, "--data", data)
@@ -171,8 +171,8 @@ def bad_files(site):
     whole = file.read_bytes()
 
     file.write_bytes(whole[:-30] + b"?" + whole[-29:])
-    for words in [("check",), ("save", "-p", str(port)), ("restore", "--data", site.folder())]:
-        assert "damaged" in refused("backup", *words, site.file)
+    for words in [("backup", "check"), ("backup", "save", "-p", str(port)), ("restore", "--data", site.folder())]:
+        assert "damaged" in refused(*words, site.file)
     assert ask(site.restored(1, "--at", f"{first[0][1]:.3f}"), "GET", "key") == b"1"
     file.write_bytes(whole[:100])
     assert "nothing can be restored" in refused("backup", "check", site.file)

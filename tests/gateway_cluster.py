@@ -143,7 +143,7 @@ class Servers:
     def start(self, node, *more):
         process = Process(os.path.join(self.root, f"node-{node}.log"), "server", *self.common(node),
                           "--listen", f"127.0.0.1:{self.port + node}", "--peer-listen",
-                          f"127.0.0.1:{self.port + node + 10000}", "--clients", str(self.count + 1))
+                          f"127.0.0.1:{self.port + node + 10000}", "--gateways", str(self.count + 1))
         first = node not in self.nodes
         self.nodes[node] = process
         return process.start(*(["--init"] if first else []), *more)

@@ -92,7 +92,7 @@ class Cluster:
         self.root, self.port = root, free_ports(8)
         self.peers = peers_of(range(self.port + 3, self.port + 6))
         self.nodes = [
-            Node(root, str(n), n, self.port + n - 1, "--peers", self.peers, "--clients", "101") for n in (1, 2, 3)]
+            Node(root, str(n), n, self.port + n - 1, "--peers", self.peers, "--gateways", "101") for n in (1, 2, 3)]
         for node in self.nodes:
             node.serves()
 

@@ -209,15 +209,14 @@ class RedisConf(unittest.TestCase):
         self.assertGreater(int(client("CONFIG GET client-output-buffer-max")[1]), 512 << 20)
         self.assertEqual(client(["SET", "large", bytes(66 << 20)], "STRLEN large"), ["OK", 66 << 20])
 
-    def test_a_file_that_an_earlier_release_took_starts_a_node(self):
+    def test_limits_above_those_of_a_node_are_lowered(self):
         node = self.node
-        node.write("main.conf", "client-query-buffer-limit 1gb\nproto-max-bulk-len 1073741824\nloglevel info\n"
+        node.write("main.conf", "client-query-buffer-limit 1gb\nproto-max-bulk-len 1073741824\n"
                                 "client-output-buffer-limit normal 0 1mb 60\nmemory-limit 64mb\nlog-size 256mb\n")
         client = node.start(*node.flags)
         until("it takes a write", lambda: client("SET a 1") == "OK")
-        names = ("client-query-buffer-limit", "proto-max-bulk-len", "loglevel")
-        self.assertEqual([client(f"CONFIG GET {name}")[1] for name in names],
-                         [str(513 << 20), str(512 << 20), "notice"])
+        names = ("client-query-buffer-limit", "proto-max-bulk-len")
+        self.assertEqual([client(f"CONFIG GET {name}")[1] for name in names], [str(513 << 20), str(512 << 20)])
         self.assertIn("main.conf:1: client-query-buffer-limit is 513mb instead of 1gb", node.text("log"))
         self.assertIn("main.conf:2: proto-max-bulk-len is 512mb instead of", node.text("log"))
         self.assertIn("Give it at least 256 MiB", node.text("log"))

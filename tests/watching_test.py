@@ -229,7 +229,7 @@ def a_lone_node_is_superseded(folder):
     """It is its own quorum, so its reads still succeed. It has a peer port, since it expects a gateway."""
     node = Node(folder)
     name, name_hash = "123456789", 0xE3069283  # the check value of CRC-32C
-    with node.running("--peers", f"1=127.0.0.1:{node.spare_port}", "--cluster-name", name, "--clients", 2):
+    with node.running("--peers", f"1=127.0.0.1:{node.spare_port}", "--cluster-name", name, "--gateways", 2):
         node.wait_ready()
         number = int(json.loads(node.client.execute_command("LOCKSTEP", "STATUS"))["cluster_id"], 16)
         with socket.create_connection(("127.0.0.1", node.spare_port), 60) as successor:

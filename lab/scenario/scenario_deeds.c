@@ -38,7 +38,7 @@ static int add_fate_rule(lua_State *state, enum plan_kind kind)
     for (int i = 2; i <= lua_gettop(state); i++) {
         if (!lua_isinteger(state, i))
             fate.duration_ns = stage_take_time_of_run(state, i, false);
-        else if (lua_tointeger(state, i) >= -1) /* which is all */
+        else if (lua_tointeger(state, i) >= 0)
             left = (uint64_t)lua_tointeger(state, i);
         else
             return luaL_error(state, "%s cannot strike %I messages", plan_kind_name(kind),

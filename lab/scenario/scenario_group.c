@@ -107,9 +107,7 @@ static int64_t take_positive_time(lua_State *state, const char *name)
 /* To Lua, 0 and "no" are true. */
 static bool take_switch(lua_State *state, const char *name)
 {
-    const char *text = lua_type(state, -1) == LUA_TSTRING ? lua_tostring(state, -1) : "";
-    bool says_yes = lua_tointeger(state, -1) == 1 || strcmp(text, "true") == 0 || strcmp(text, "yes") == 0;
-    if (!lua_isboolean(state, -1) && !says_yes)
+    if (!lua_isboolean(state, -1))
         luaL_error(state, "%s must be true or false, without quotes", name);
     return lua_toboolean(state, -1);
 }

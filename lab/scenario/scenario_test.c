@@ -279,7 +279,7 @@ static void settings_that_cannot_be_meant_are_refused(void **state)
     (void)state;
     comes_to(SCENARIO_ERROR, "group { protocol = 'raft', mirror = 'no' }", "mirror must be true or false");
     comes_to(SCENARIO_ERROR, "group { protocol = 'raft', increments = 0 }", "increments must be true or false");
-    comes_to(SCENARIO_ERROR, "group { protocol = 'raft', drawn = 'false' }", "drawn must be true or false");
+    comes_to(SCENARIO_ERROR, "group { protocol = 'raft', drawn = 'yes' }", "drawn must be true or false");
     comes_to(SCENARIO_ERROR, "group { protocol = 'raft', dead = 4 }", "dead is more than there are nodes");
     comes_to(SCENARIO_ERROR, "group { protocol = 'raft', elections = { 'forever' } }", "at most ten years");
     comes_to(SCENARIO_ERROR, "group { protocol = 'raft', breaks = 'vote-any-log' }", "breaks is a list");
@@ -288,9 +288,9 @@ static void settings_that_cannot_be_meant_are_refused(void **state)
 static void counts_are_not_ignored(void **state)
 {
     (void)state;
-    comes_to(SCENARIO_ERROR, RAFT3 "expect('1 is up', 0)", "is a state, not something that happens");
+    comes_to(SCENARIO_ERROR, RAFT3 "expect('1 is up', 1)", "is a state, not something that happens");
     comes_to(SCENARIO_ERROR, RAFT3 "wait '1 leads' expect('1 leads', -1)", "cannot happen -1 times");
-    comes_to(SCENARIO_ERROR, RAFT3 "lose('1 sends VOTE', -2)", "cannot strike -2 messages");
+    comes_to(SCENARIO_ERROR, RAFT3 "lose('1 sends VOTE', -1)", "cannot strike -1 messages");
     comes_to(SCENARIO_ERROR, RAFT3 "wait('1 leads', 4294967297)", "how often something must be seen");
 }
 
@@ -328,14 +328,12 @@ static void a_subscriber_gets_the_answers_to_its_requests(void **state)
                  "ask(1, 'RPUSH l message a hi', 0):answers '3' ask(1, 'LRANGE l 0 -1', 0):answers '[message, a, hi]'");
 }
 
-static void released_forms_still_work(void **state)
+static void extreme_timeouts_and_remarks_are_taken(void **state)
 {
     (void)state;
     agrees("group { protocol = 'raft', elections = { '100ms', '0s', '9999m' } } wait '1 leads'");
-    agrees("group { protocol = 'raft', drawn = 1 } group { protocol = 'raft', drawn = 'yes' }");
-    agrees(RAFT3 "wait '1 leads' expect('1 is up', 1) expect('1 has term=1', 'the first term')");
+    agrees(RAFT3 "wait '1 leads' expect('1 has term=1', 'the first term')");
     comes_to(SCENARIO_DISAGREES, RAFT3 "wait '1 leads' expect('1 has term=2', 'a remark')", "1 has term=2");
-    agrees(RAFT3 "lose('any sends VOTE', -1) never 'any leads' wait '1s'");
 }
 
 static void errors_say_where(void **state)
@@ -555,7 +553,7 @@ int main(void)
         cmocka_unit_test(faults_that_could_do_nothing_are_refused),
         cmocka_unit_test(an_expected_violation_is_not_replaced),
         cmocka_unit_test(a_subscriber_gets_the_answers_to_its_requests),
-        cmocka_unit_test(released_forms_still_work),
+        cmocka_unit_test(extreme_timeouts_and_remarks_are_taken),
         cmocka_unit_test(errors_say_where),
         cmocka_unit_test(pictures_are_checked),
         cmocka_unit_test(plans_are_checked),

@@ -253,9 +253,7 @@ static int word_expect(lua_State *state)
         stage_judge(stage, so, luaL_checkstring(state, 2), so ? "it is so" : "it is not so");
     } else {
         stage_take_sentence(state, 1, &sentence);
-        /* A state may come with a remark, or with a count of 1. */
-        bool counts = lua_isnumber(state, 2) && lua_tointeger(state, 2) != 1;
-        if (sentence.pattern.kind == SIGHT_STATE && !counts)
+        if (sentence.pattern.kind == SIGHT_STATE && !lua_isnumber(state, 2)) /* it may come with a remark */
             expect_state(stage, &sentence);
         else
             expect_sights(stage, &sentence, lua_isnoneornil(state, 2) ? -1 : take_times(state, &sentence));

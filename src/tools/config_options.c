@@ -99,7 +99,7 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
     {"signatures", 0, OPTION_YES_NO, "yes|no", AT(signatures),
      .help = "authenticate PBFT's messages with signatures instead of MACs; it must be the same on every node. "
              "Without it, a node that has joined keeps the value that it got from the cluster"},
-    {"gateways", 0, OPTION_LIST, "101,102,...", AT(clients), .also = "clients", .only = "server",
+    {"gateways", 0, OPTION_LIST, "101,102,...", AT(clients), .only = "server",
      .help = "the ids of the gateways that the node knows from the start; under PBFT each needs its file node-N among "
              "the keys. The usual way is GROUP.ENROL, which needs no restart. At a node that has joined it replaces "
              "the list that the node got from the cluster, even if it is empty"},

@@ -29,21 +29,8 @@ bool config_redis_is_path(const char *name)
     return strcmp(name, "logfile") == 0 || strcmp(name, "aclfile") == 0;
 }
 
-/* Earlier releases ignored the value of loglevel, so a file may have a level under the name that other programs use. */
-static const char *log_level_of(const char *value)
-{
-    static const char *const names[][2] = {
-        {"trace", "debug"}, {"info", "notice"}, {"warn", "warning"}, {"error", "warning"}};
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (strcasecmp(value, names[i][0]) == 0)
-            return names[i][1];
-    return value;
-}
-
 const char *config_redis_option_value(struct config_lines *lines, const struct config_line *line)
 {
-    if (strcmp(line->name, "loglevel") == 0)
-        return log_level_of(line->value);
     if (strcmp(line->name, "log-format") == 0 && strcasecmp(line->value, "legacy") == 0)
         return "text";
     if (strcmp(line->name, "cluster-enabled") == 0)

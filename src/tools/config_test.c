@@ -284,13 +284,13 @@ static void files_include_files(void **state)
     assert_int_equal(unlink(text), 0);
 }
 
-/* Words that were given up for clearer ones mean the same everywhere. */
+/* Redis' names for options mean the same everywhere. */
 static void other_names_are_understood(void **state)
 {
     (void)state;
     char path[] = "config-test-XXXXXX";
     close(mkstemp(path));
-    write_file(path, "clients 101 102\nmaxclients 7\n");
+    write_file(path, "gateways 101 102\nmaxclients 7\n");
     struct config *config;
     assert_int_equal(read_flags(&config, "--config", path, NULL, NULL), OK);
     assert_string_equal(config_host_options(config)->clients, "101,102");
@@ -302,7 +302,7 @@ static void other_names_are_understood(void **state)
     assert_int_equal(config_host_options(config)->clients_max, 9);
     config_free(config);
     setenv("LOCKSTEP_MAXCLIENTS", "8", 1);
-    assert_int_equal(read_flags(&config, "--config", path, "--clients", "102"), OK);
+    assert_int_equal(read_flags(&config, "--config", path, "--gateways", "102"), OK);
     assert_string_equal(config_host_options(config)->clients, "102");
     assert_int_equal(config_host_options(config)->clients_max, 8);
     config_free(config);

@@ -15,7 +15,7 @@ const struct subcommand cli_gateway = {
         "of a node, so run it where they run. Its id differs from those of all nodes.\n"
         "\n"
         "Of a cluster that masks nodes that lie, where it proves itself with keys (`lockstep help keys`) that each node\n"
-        "has from --gateways (also --clients) or GROUP.ENROL:\n"
+        "has from --gateways or GROUP.ENROL:\n"
         "  lockstep gateway --protocol pbft --id 101 --data /var/lib/gateway --listen 127.0.0.1:7001 \\\n"
         "      --peers 1=10.0.0.1:17001,2=10.0.0.2:17001,3=10.0.0.3:17001,4=10.0.0.4:17001\n"
         "Of a cluster that masks crashes alone, once it is enrolled (GROUP.ENROL 101):\n"

@@ -44,7 +44,7 @@ class Node:
         command = ["server", *self.common()]
         command += ["--peer-listen", f"127.0.0.1:{self.cluster.peer_ports[self.number - 1]}"]
         if self.cluster.gateway is not None:
-            command += ["--clients", str(self.cluster.gateway.number)]
+            command += ["--gateways", str(self.cluster.gateway.number)]
         return command + (["--init"] if self.starts == 0 else [])
 
     def start(self) -> None:

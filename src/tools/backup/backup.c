@@ -16,8 +16,8 @@ static enum verb verb_of(int count, char **argv)
     for (enum verb verb = SAVE; count >= 2 && verb <= KEY; verb++)
         if (strcmp(argv[1], names[verb]) == 0 && (verb != KEY || count == 2))
             return verb;
-    subcommand_refuse(&cli_backup,
-                      "it takes `save FILE`, `check FILE`, `repair FILE...`, `key FILE` or `restore FILE`");
+    subcommand_refuse(&cli_backup, "it takes `save FILE`, `check FILE`, `repair FILE...` or `key FILE`; to restore a "
+                                   "backup, run `lockstep restore FILE`");
 }
 
 static void refuse_misfits(const struct backup_wish *wish, enum verb verb, uint32_t path_count)
@@ -41,8 +41,6 @@ static int backup(int argc, char **argv)
 {
     struct backup_wish wish = {
         .remote = REMOTE_USUAL, .hold_ns = MARKER_HOLD_MS * NS_PER_MS, .form = {.k = 1, .secret = &wish.secret}};
-    if (argc > 1 && strcmp(argv[1], "restore") == 0)
-        return cli_restore.run(argc - 1, argv + 1);
     int count = subcommand_read(&cli_backup, &wish, argc, argv);
     enum verb verb = verb_of(count, argv);
     refuse_misfits(&wish, verb, (uint32_t)count - 1);
@@ -116,13 +114,12 @@ const struct subcommand cli_backup = {
     "backup",
     "save a running cluster, and check what was saved",
     backup,
-    .argument = "save|check|repair|key|restore FILE...",
+    .argument = "save|check|repair|key FILE...",
     .options = options,
     .about = "  save     writes all that was acknowledged to FILE, or to standard output for -, while clients go on.\n"
              "           To a FILE that exists it adds what has happened since.\n"
              "  check    executes FILE, or standard input for -, without a cluster, and lists the times that it has\n"
              "  repair   computes the lost and damaged pieces of a backup from the others; it needs no key\n"
              "  key      writes a new key for --key-file to FILE\n"
-             "  restore  does the same as `lockstep restore`, which is the usual way\n"
              "Several FILEs are the pieces of one backup. A directory in place of each holds a series of backups.\n"
              "So does rclone:REMOTE:PATH, which is a place in object storage that the program rclone reaches."};
