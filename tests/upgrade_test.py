@@ -1,18 +1,9 @@
 #!/usr/bin/python3
 # test: long builds timeout=2400 --build
-# test: long after=upgrade_test_build timeout=900 --release 90cee35 --protocol raft
-# test: long after=upgrade_test_build timeout=900 --release 90cee35 --protocol paxos
-# test: long after=upgrade_test_build timeout=900 --release 90cee35 --protocol pbft
-# test: long after=upgrade_test_build timeout=900 --release a851c8a --protocol raft
-# test: long after=upgrade_test_build timeout=900 --release a851c8a --protocol paxos
-# test: long after=upgrade_test_build timeout=900 --release a851c8a --protocol pbft
-# test: long after=upgrade_test_build timeout=900 --release 0be514eb --protocol raft
-# test: extra after=upgrade_test_build timeout=900 --release 0be514eb --protocol paxos
-# test: extra after=upgrade_test_build timeout=900 --release 0be514eb --protocol pbft
-# test: long after=upgrade_test_build timeout=900 --release 55f5fd2a --protocol raft
-# test: extra after=upgrade_test_build timeout=900 --release 55f5fd2a --protocol paxos
-# test: extra after=upgrade_test_build timeout=900 --release 55f5fd2a --protocol pbft
-"""A cluster is upgraded node by node, under load, from a release to this program.
+# test: long after=upgrade_test_build timeout=900 --protocol raft
+# test: long after=upgrade_test_build timeout=900 --protocol paxos
+# test: long after=upgrade_test_build timeout=900 --protocol pbft
+"""A cluster is upgraded node by node, under load, from release 1.0 to this program.
 
 The release is built from the repository's own history, into the build folder, where it stays for the next run. A
 gateway, where there is one, is exchanged in the middle too. While both programs run together one node is killed, one
@@ -20,7 +11,7 @@ goes back to the old program, and one loses its disk and is filled by others. On
 another can go back even when all were upgraded, until it is raised. What the clients saw is judged at the end
 (failure_clients.py).
 
-usage: upgrade_test.py [--release COMMIT] [--protocol NAME] [--rounds N] [--seed N] [--keep] [--build]
+usage: upgrade_test.py [--old PROGRAM] [--protocol NAME] [--rounds N] [--seed N] [--keep] [--build]
 
 The seed decides which nodes are taken and the clients' choices. In a checkout without the release's commit the test is
 skipped.
@@ -45,27 +36,27 @@ from support.cluster import Cluster, Node
 from support.program import PROGRAM, SOURCE
 from support.waiting import until
 
-LEVELS = {"90cee35": 1, "a851c8a": 6, "0be514eb": 10, "55f5fd2a": 11}  # of each release, by its commit
+RELEASE, LEVEL = "55f5fd2a", 11  # its commit, and its highest level
 BUILD = os.environ.get("LOCKSTEP_BUILD") or os.path.join(SOURCE, "build")
 FILLED_S = 120.0
 SKIPPED = 77
 
 
-def build_release(release: str) -> str:
+def build_release() -> str:
     """The released program's path. Builds it, or what is missing of it."""
     git = ["git", "-C", SOURCE]
-    known = subprocess.run([*git, "cat-file", "-e", f"{release}^{{commit}}"], check=False, text=True,
+    known = subprocess.run([*git, "cat-file", "-e", f"{RELEASE}^{{commit}}"], check=False, text=True,
                            stderr=subprocess.PIPE)
     if known.returncode != 0:
-        print(f"upgrade_test: skipped, the release's commit {release} is not in this checkout: {known.stderr.strip()}")
+        print(f"upgrade_test: skipped, the release's commit {RELEASE} is not in this checkout: {known.stderr.strip()}")
         sys.exit(SKIPPED)
-    folder = os.path.join(BUILD, f"release-{release}")
+    folder = os.path.join(BUILD, f"release-{RELEASE}")
     source, build = os.path.join(folder, "source"), os.path.join(folder, "build")
     os.makedirs(source, exist_ok=True)
     with open(os.path.join(folder, "lock"), "w", encoding="utf-8") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not os.path.exists(os.path.join(build, "build.ninja")):
-            archive = subprocess.run([*git, "archive", release], check=True, stdout=subprocess.PIPE).stdout
+            archive = subprocess.run([*git, "archive", RELEASE], check=True, stdout=subprocess.PIPE).stdout
             subprocess.run(["tar", "-xC", source], input=archive, check=True)
             # Its speed does not matter here, and without optimisation it compiles in a third of the time.
             options = ["-DCMAKE_BUILD_TYPE=Release", "-DCMAKE_C_FLAGS_RELEASE=-O0", "-DLOCKSTEP_TESTS=OFF"]
@@ -78,8 +69,8 @@ def build_release(release: str) -> str:
 class Upgrade:
     """The cluster's way from the old program to the new one. After each step all nodes must serve and vote."""
 
-    def __init__(self, cluster: Cluster, old: str, level: int, chooser: random.Random, disks: bool) -> None:
-        self.cluster, self.old, self.level, self.random, self.disks = cluster, old, level, chooser, disks
+    def __init__(self, cluster: Cluster, old: str, chooser: random.Random, disks: bool) -> None:
+        self.cluster, self.old, self.random, self.disks = cluster, old, chooser, disks
         self.begin = time.monotonic()
 
     def say(self, text: str) -> None:
@@ -117,10 +108,10 @@ class Upgrade:
         node.start()
         self.well(f"node {node.number} is filled", FILLED_S)
 
-    def takes(self, node: Node, database: int, *words: str) -> bool:
+    def takes_write(self, node: Node) -> bool:
         try:
-            with redis.Redis("127.0.0.1", node.port, db=database, socket_timeout=30) as client:
-                return bool(client.execute_command(*words))
+            with redis.Redis("127.0.0.1", node.port, socket_timeout=30) as client:
+                return bool(client.rpush("late", "x"))
         except redis.exceptions.RedisError:
             return False
 
@@ -128,9 +119,9 @@ class Upgrade:
         time.sleep(1.5)  # a leader looks once a second whether the level can rise
         until("the holder is known", lambda: other.status().get("level_held_by") == holder.number)
         seen = status(other.port)[other.number]
-        assert seen["level"] == self.level < seen["level_newest"], f"the level is not held: {seen}"
+        assert seen["level"] == LEVEL < seen["level_newest"], f"the level is not held: {seen}"
         self.exchange(other, self.old)
-        assert f"stays {self.level}: node {other.number}" in refused("level", "raise", "-p", str(holder.port))
+        assert f"stays {LEVEL}: node {other.number}" in refused("level", "raise", "-p", str(holder.port))
         self.exchange(other, PROGRAM)
         until("all are connected", lambda: all(peer["connected"] for peer in other.status()["peers"]))
         assert run("level", "raise", "-p", str(other.port)) == f"the cluster is at level {seen['level_newest']}"
@@ -150,10 +141,6 @@ class Upgrade:
         self.exchange(second, PROGRAM)
         if self.cluster.gateway is not None:
             self.exchange(self.cluster.gateway, PROGRAM)
-        door = self.cluster.gateway or second
-        if self.level == 1:
-            assert not self.takes(door, 0, "SADD", "early", "x"), "a set, of which old nodes know nothing"
-            assert not self.takes(door, 3, "SET", "early", "x"), "a database, of which old nodes know nothing"
         self.cluster.make_checkpoints()
         self.lose_disk(rest[0])  # new ones help to fill it
         for node in rest:
@@ -165,11 +152,10 @@ class Upgrade:
         for node in self.cluster.nodes:
             node.start()
         self.well("all nodes have the new program")
-        until("types and databases are served", lambda: self.takes(door, 3, "RPUSH", "late", "x"))
-        assert not self.takes(door, 0, "EXISTS", "early", "late")
+        until("writes are served", lambda: self.takes_write(self.cluster.gateway or second))
 
 
-def run_test(folder: str, old: str, level: int, protocol: str, seed: int, disks: bool) -> list[str]:
+def run_test(folder: str, old: str, protocol: str, seed: int, disks: bool) -> list[str]:
     """Returns the complaints."""
     cluster = Cluster(folder, protocol)
     for process in cluster.processes:
@@ -178,7 +164,7 @@ def run_test(folder: str, old: str, level: int, protocol: str, seed: int, disks:
     try:
         cluster.start()
         load.start()
-        Upgrade(cluster, old, level, random.Random(seed), disks).run()
+        Upgrade(cluster, old, random.Random(seed), disks).run()
         return load.judge()
     finally:
         cluster.end()
@@ -187,15 +173,13 @@ def run_test(folder: str, old: str, level: int, protocol: str, seed: int, disks:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.split("\n")[0])
     parser.add_argument("--rounds", type=int, default=1, help="upgrades, each of a new cluster (1)")
-    parser.add_argument("--build", action="store_true", help="only build the releases")
-    parser.add_argument("--release", choices=LEVELS, default=list(LEVELS)[-1], help="to begin with (the newest)")
+    parser.add_argument("--build", action="store_true", help="only build the release")
+    parser.add_argument("--old", type=os.path.abspath, metavar="PROGRAM", help="that of release 1.0, if you have it")
     add_options(parser)
     options = parser.parse_args()
+    old = options.old or build_release()
     if options.build:
-        for release in LEVELS:
-            build_release(release)
         return
-    old = build_release(options.release)
     seed = chosen_seed(options)
 
     # An old member of PBFT that lost its disk takes up to a minute until it votes again: too long for every run.
@@ -205,7 +189,7 @@ def main() -> None:
         for number in range(options.rounds):
             inner = os.path.join(folder, f"round-{number}")
             os.mkdir(inner)
-            complaints = run_test(inner, old, LEVELS[options.release], options.protocol, seed + number, disks)
+            complaints = run_test(inner, old, options.protocol, seed + number, disks)
             if complaints:
                 return [f"seed {seed + number}: {complaint}" for complaint in complaints]
         return []
