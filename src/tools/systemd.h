@@ -1,7 +1,7 @@
 /* What systemd is told (sd_notify(3)), and what it passes (sd_listen_fds(3)). Where it has not started this process,
  * nothing here does anything.
  *
- * docs/operating/upgrading.md and socket-activation.md say what the units need. */
+ * docs/operating/restarting.md and socket-activation.md say what the units need. */
 #ifndef LOCKSTEP_CLI_SYSTEMD_H
 #define LOCKSTEP_CLI_SYSTEMD_H
 
