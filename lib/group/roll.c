@@ -242,7 +242,8 @@ static void hear_told(struct lockstep_station *station, uint32_t place, const st
     if (station->epoch == 0 || told->epoch != station->epoch)
         return;
     if (word->data.size < TOLD_DATA_SIZE_MIN) {
-        station_fail(station, "another station runs a release before 1.0; stop all stations, and upgrade them together");
+        station_fail(station,
+                     "another station runs a release before 1.0; stop all stations, and upgrade them together");
         return;
     }
     station->peers[place].told = *told;

@@ -14,7 +14,7 @@ enum word_kind {
     WORD_JOIN,    /* the sender wants to be in the group, with this claim to its state */
     WORD_LEAVE,
     WORD_TOLD, /* since the view `epoch` the sender has said JOIN for all its groups */
-    /* These travel as WORD_NOTHING with their kind in the flags, so that a station skips those that it does not know. */
+    /* These travel as WORD_NOTHING with their kind in the flags, so that a station can skip unknown ones. */
     WORD_KEPT,  /* who has a group's state, or had it last, as far as the sender knows (keepers.c) */
     WORD_ENDED, /* these stations have ended */
     WORD_FUSE,  /* a step in the life of a FUSE group (fuses.c) */
@@ -46,8 +46,8 @@ MESSAGE_STRUCT(word_state, WORD_STATE_FIELDS)
     FIELD(S, U8, durable)
 MESSAGE_STRUCT(word_join, WORD_JOIN_FIELDS)
 
-/* `circle` and `leads`: the sender's (station_internal.h). The word's data is a u64, as `known` in KEPT, and a zero byte.
- * A further byte says that the sender doubts gaps (keepers.c). */
+/* `circle` and `leads`: the sender's (station_internal.h). The word's data is a u64, as `known` in KEPT, and a zero
+ * byte. A further byte says that the sender doubts gaps (keepers.c). */
 enum { TOLD_DATA_SIZE_MIN = 9 };
 #define WORD_TOLD_FIELDS(FIELD, S) FIELD(S, U64, epoch) FIELD(S, U32, circle) FIELD(S, U32, tag) FIELD(S, U8, leads)
 MESSAGE_STRUCT(word_told, WORD_TOLD_FIELDS)

@@ -39,7 +39,7 @@ static bool names_service(const struct option *option, const char *value)
 
 static bool environment_read(struct config *config, char *why, size_t why_size)
 {
-    /* If this one were skipped like other unknown variables, the node would again serve gateways that it had dropped. */
+    /* If this were skipped like other unknown variables, the node would again serve gateways that it has dropped. */
     const char *overrides = getenv("LOCKSTEP_OVERRIDE_JOINED");
     if (!config->host.gateway && overrides != NULL && strcasecmp(overrides, "yes") == 0) {
         snprintf(why, why_size,

@@ -37,9 +37,8 @@ bool host_gateway(void *context, uint32_t place, struct seat *out)
 bool host_expect_nodes(void *context, const char *local, char *why, size_t why_size)
 {
     struct real_host *host = context;
-    if (host->peer_listen[0] == '\0' &&
-        (host_choose_peer_listen(host, why, why_size) != OK ||
-         transport_listen(host->transport, host->peer_listen, why, why_size) != OK)) {
+    if (host->peer_listen[0] == '\0' && (host_choose_peer_listen(host, why, why_size) != OK ||
+                                         transport_listen(host->transport, host->peer_listen, why, why_size) != OK)) {
         host->peer_listen[0] = '\0';
         return false;
     }

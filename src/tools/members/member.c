@@ -90,11 +90,10 @@ static bool check_ids(const struct pursuit *pursuit, const struct wish *wish)
         if (member_view_node(view, id) != NULL || id == view->node) /* it may not have heard of its own admission */
             continue;
         if (is_gateway(view, id))
-            return pursuit_fail(
-                pursuit,
-                "%u is a gateway, which is a member of no group; to remove it, stop it and send "
-                "`GROUP.EXPEL %u`, or give all nodes a --gateways without it",
-                id, id);
+            return pursuit_fail(pursuit,
+                                "%u is a gateway, which is a member of no group; to remove it, stop it and send "
+                                "`GROUP.EXPEL %u`, or give all nodes a --gateways without it",
+                                id, id);
         if (node_set_has(&wish->come, id) && id < view->next)
             return pursuit_fail(pursuit,
                                 "the cluster has no node %u, and that number cannot be used again; start a new node "
