@@ -110,8 +110,8 @@ class Upgrade:
 
     def takes_write(self, node: Node) -> bool:
         try:
-            with redis.Redis("127.0.0.1", node.port, socket_timeout=30) as client:
-                return bool(client.rpush("late", "x"))
+            with redis.Redis("127.0.0.1", node.port, db=3, socket_timeout=30) as client:  # not the load's database
+                return bool(client.set("upgraded", "x"))
         except redis.exceptions.RedisError:
             return False
 
