@@ -233,8 +233,10 @@ static bool attend(struct world *world, struct process *process)
             node_checkpoint_ask(process->node, group);
         busy |= offer.now_ns - offer.marker.time_ns < 20 * NS_PER_MS;
         if (group == 0 && run.plot.hold_ms > 0 && offer.now_ns - offer.marker.time_ns > 300 * NS_PER_MS &&
-            random_chance(&run.random, 1, 8))
-            busy |= node_marker_ask(process->node, offer.marker.round + 1, run.plot.hold_ms);
+            random_chance(&run.random, 1, 8)) {
+            node_marker_ask(process->node, offer.marker.round + 1, run.plot.hold_ms);
+            busy = true;
+        }
     }
     if (node_directory(process->node)->count + 1 < run.plot.groups && random_chance(&run.random, 1, 4)) {
         if (!run.plot.shards)

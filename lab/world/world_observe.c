@@ -253,6 +253,9 @@ static void on_applied(void *context, uint32_t group, const struct delivery *del
     struct world *world = process->world;
     if (tells_commands(world))
         tell_command(process, group, &delivery->command, true);
+    if (delivery->level < LEVEL_SERVED_MIN && delivery->command.op >= OP_SERVICE_FIRST &&
+        node_spec(process->node, group)->protocol->traits.one_log)
+        world_fail_tagged(world, process, "LEVEL-3 a new command was executed at a level that is only replayed");
     if (group != WORLD_GROUP) {
         tell_clients_checkers(process, group, delivery);
         return;

@@ -66,7 +66,6 @@ enum {
     LEVEL_LOOKOUTS = 11,           /* a new element wakes one of the clients that wait over several shards */
     LEVEL_MANY_USERS = 11,         /* up to 64 MiB of users, whose changes are listed; etcd's roles */
     LEVEL_FLEETS = 11,             /* MQTT sessions are managed, and outlast a planned restart */
-    LEVEL_RUNS = 11,               /* an increment refers to runs of a large value's items in its base */
     LEVEL_PEER_SECRET = 12,     /* the password is the cluster's, and a cluster with a login has a secret for peers */
     LEVEL_REVOCATION = 12,      /* what rested on a right ends with it; etcd's login guards its keys at every port */
     LEVEL_FOUNDING = 12,        /* nodes know since when their cluster exists */
@@ -82,7 +81,11 @@ enum {
     LEVEL_MONITORED_STEPS = 12, /* monitors hear of the steps of transactions */
     LEVEL_COMMAND_RATES = 12,   /* nodes report the commands of clients for each shard */
     LEVEL_TX_DO = 12,           /* commands can be marked as part of a transaction */
+    LEVEL_SERVED_MIN = 11,      /* lower ones are only replayed */
     LEVEL_NEWEST = 12,
 };
+
+/* A gateway belongs to no group. Its identity and its greeting have this in the place of the cluster's first level. */
+enum { BIRTH_LEVEL_OF_GATEWAY = 1 };
 
 #endif

@@ -12,7 +12,7 @@
 enum { NODE_BUSY = 64 }; /* a message of HEADER_NODE without a body; the lower numbers are for the parts */
 
 /* Writes the message that says "this node is busy". It is always the same, and may be sent between any two messages to
- * a peer that knows LEVEL_STEPS. It should be repeated four times in an election timeout. */
+ * a peer. It should be repeated four times in an election timeout. */
 void node_busy_message(const struct node *node, uint8_t out[HEADER_SIZE]);
 
 /* Before a turn: the node has read no messages since that time, because it was busy. */

@@ -22,7 +22,7 @@ void node_set_ports(struct node *node, struct node_ports ports);
 #define NODE_CLUSTER_PORTS_FIELDS(FIELD, S) FIELD(S, U32, port) FIELD(S, U8, cluster_mode)
 MESSAGE_STRUCT(node_cluster_ports, NODE_CLUSTER_PORTS_FIELDS)
 
-/* Before the first turn. Nothing of it is stored, so each peer that speaks LEVEL_REDIS_8 is told, whatever level the
+/* Before the first turn. Nothing of it is stored, so each peer is told, whatever level the
  * cluster has agreed on. */
 void node_set_cluster_ports(struct node *node, struct node_cluster_ports ports);
 
@@ -32,7 +32,7 @@ void node_set_cluster_ports(struct node *node, struct node_cluster_ports ports);
 MESSAGE_STRUCT(node_front_ports, NODE_FRONT_PORTS_FIELDS)
 enum { NODE_FRONTS_MAX = 24 /* with their subjects */, NODE_FRONT_ADDRESS_SIZE = 72 };
 
-/* Before the first turn, once for each front. Each peer that speaks LEVEL_SHARDS is told, as above. */
+/* Before the first turn, once for each front. Each peer is told, as above. */
 void node_set_front_ports(struct node *node, const char *front, uint16_t plain, uint16_t tls);
 /* For a front whose ports are on another host: 4 or 16 bytes. They are told as the ports of one or two subjects. */
 void node_set_front_host(struct node *node, const char *front, struct span address);

@@ -32,15 +32,14 @@ struct scrub_counters {
 
 struct scrub_status {
     struct scrub_counters counters;
-    bool reads;                  /* a pass over the files is due or under way, */
-    uint32_t files_left;         /* and has so many to go */
-    uint32_t groups_left;        /* that are being compared, or are due and not led by another node */
-    bool asked_left;             /* some of these files or groups belong to a pass that was asked for */
-    uint32_t unrepaired;         /* files that are known to be damaged */
-    uint32_t groups_outvoted;    /* in which this node's member differs from a majority, and cannot be spared yet */
-    uint32_t groups_disputed;    /* in which members differ, and no majority agrees */
-    uint32_t groups_below_level; /* that cannot be compared until the cluster has been upgraded */
-    uint64_t last_report_seen;   /* the latest report when a pass was asked for last */
+    bool reads;                /* a pass over the files is due or under way, */
+    uint32_t files_left;       /* and has so many to go */
+    uint32_t groups_left;      /* that are being compared, or are due and not led by another node */
+    bool asked_left;           /* some of these files or groups belong to a pass that was asked for */
+    uint32_t unrepaired;       /* files that are known to be damaged */
+    uint32_t groups_outvoted;  /* in which this node's member differs from a majority, and cannot be spared yet */
+    uint32_t groups_disputed;  /* in which members differ, and no majority agrees */
+    uint64_t last_report_seen; /* the latest report when a pass was asked for last */
     /* If all that is left of the request are groups that other nodes lead, each of them has ended a whole comparison
      * with at least this number. Otherwise it is 0. */
     uint64_t left_compared;

@@ -6,7 +6,7 @@
 
 #include "node/node_shards.h"
 
-/* Like node_reach_group, but it makes a remote member without shards too. The group answers from LEVEL_SHARDS on. */
+/* Like node_reach_group, but it makes a remote member without shards too. */
 bool node_visit_group(struct node *node, uint32_t group);
 
 #endif

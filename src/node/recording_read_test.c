@@ -44,7 +44,7 @@ static void clients_and_their_requests_come_back(void **state)
     struct recorder recorder;
     recorder_begin(&recorder, heap, &options, "this build");
     struct node_observer observer = recorder_observer(&recorder);
-    struct event event = {.kind = EVENT_REQUEST, .level = LEVEL_LIVES};
+    struct event event = {.kind = EVENT_REQUEST, .level = LEVEL_SERVED_MIN};
     event.request = (struct event_request){.kind = REQUEST_READ, .origin = CLIENT, .incarnation = 11,
                                            .first_number = 12, .count = 13, .first_incomplete = 14,
                                            .bytes = span_string("bundle")};
@@ -64,7 +64,7 @@ static void clients_and_their_requests_come_back(void **state)
     size_t at = (size_t)begin;
     struct recording_step step;
     assert_int_equal(recording_next(bytes, &at, &step), RECORDING_STEP);
-    assert_int_equal(step.event.level, LEVEL_LIVES);
+    assert_int_equal(step.event.level, LEVEL_SERVED_MIN);
     assert_int_equal(step.event.request.origin, CLIENT);
     assert_int_equal(step.event.request.kind, REQUEST_READ);
     assert_int_equal(step.event.request.incarnation, 11);

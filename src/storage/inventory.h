@@ -18,7 +18,7 @@
 #include "storage/disk.h"
 
 enum { INVENTORY_GROUPS_MAX = 2048, INVENTORY_LOSSES_MAX = 4096 };
-enum { INVENTORY_GROUPS_FEW = 64, INVENTORY_LOSSES_FEW = 60 }; /* what builds below LEVEL_TRANSACTIONS read */
+enum { INVENTORY_GROUPS_FEW = 64, INVENTORY_LOSSES_FEW = 60 }; /* what the short form of the file holds */
 
 /* In the place of a checkpoint's index: the group's state here was wrong, and so may be all that it has stored before
  * `missed_from`. That holds until it has a checkpoint again. */

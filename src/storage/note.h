@@ -14,7 +14,6 @@
 #include "storage/disk.h"
 
 enum { NOTE_BYTES_MAX = 2048 * DISK_ALIGNMENT - 32, NOTE_NAME_SIZE_MAX = 32 };
-enum { NOTE_BYTES_FEW = 15 * DISK_ALIGNMENT - 32 }; /* what builds below LEVEL_TRANSACTIONS read */
 
 /* Replaces the note of that name; `cluster` and `node` say whose it is. 0 when it is durable; else a negative error,
  * and the old one is still there. Bytes beyond NOTE_BYTES_MAX are ERROR_TOO_LARGE. */

@@ -117,9 +117,10 @@ static void test_a_note_of_several_blocks(void **state)
         assert_int_equal(take(&got), OK);
         assert_true(span_equal(got, span_of(long_bytes, size)));
     }
-    assert_int_equal(note_write(&disk.door, heap, "note", 7, 1, span_of(long_bytes, NOTE_BYTES_FEW)), OK);
+    constexpr size_t SOME_BLOCKS = 15 * DISK_ALIGNMENT;
+    assert_int_equal(note_write(&disk.door, heap, "note", 7, 1, span_of(long_bytes, SOME_BLOCKS - 32)), OK);
     file = disk_testing_file(&disk, "note");
-    assert_int_equal(file->size, NOTE_BYTES_FEW + 32);
+    assert_int_equal(file->size, SOME_BLOCKS);
     for (size_t at = 0; at < file->size; at += at % DISK_ALIGNMENT < 64 ? 1 : 97) {
         file->seen[at] ^= 4;
         assert_int_equal(take(&got), ERROR_CORRUPT);

@@ -403,10 +403,9 @@ int node_backup_deliveries(struct node *node, uint32_t group, uint64_t after, ui
     return node_backup_state(node, group, after, last, out);
 }
 
-bool node_marker_ask(struct node *node, uint64_t round, uint32_t hold_ms)
+void node_marker_ask(struct node *node, uint64_t round, uint32_t hold_ms)
 {
     (void)node, (void)round, (void)hold_ms;
-    return false;
 }
 
 /* ---- and repairs no shard ---- */

@@ -79,7 +79,7 @@ static bool has_converged(struct mix *mix)
             other.marker.round == first.marker.round && marker_is_whole(&other.marker))
             continue;
         if (mix_is_due(MARKER_INTERVAL_MS))
-            (void)node_marker_ask(voter->node, first.marker.round + 1, MARKER_HOLD_MS_MAX);
+            node_marker_ask(voter->node, first.marker.round + 1, MARKER_HOLD_MS_MAX);
         return UNSETTLED("POINT no new round of markers is whole in both default and %s", group->name);
     }
     return true;

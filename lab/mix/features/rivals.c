@@ -134,14 +134,13 @@ static void undrain_all(struct process *process)
             set_drain(process, id, false);
 }
 
-/* The balancer needs shards. The asked k is stored only from its level on, so no earlier plan may be under way. */
+/* The balancer needs shards. */
 static void advance(struct mix *mix, struct process *process, const struct roster *roster)
 {
     const struct world *world = mix->world;
     uint32_t voters = roster_list(roster, SEAT_MEMBER, NULL);
     char why[NODE_WHY_SIZE];
-    if (run.stage == ADDING && voters == NODES && roster_list(roster, SEAT_PLANNED, NULL) == 0 &&
-        node_levels(process->node).agreed >= LEVEL_TOLERANCE) {
+    if (run.stage == ADDING && voters == NODES && roster_list(roster, SEAT_PLANNED, NULL) == 0) {
         run.stage = RIVALRY;
         run.rivalry_ns = world->now_ns;
     }

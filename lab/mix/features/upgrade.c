@@ -1,6 +1,6 @@
-/* The cluster was founded at an earlier level, with or without shards. Its founders hold that level, as if they ran a
- * former release, until an operator has restarted them one after the other. What needs a higher level is refused
- * meanwhile. */
+/* The cluster was founded at an earlier level. Its founders hold that level, as if they ran a former release, until an
+ * operator has restarted them one after the other. What needs a higher level is refused meanwhile. If it is one that is
+ * only replayed, then each group, also a new one, has to rise before it serves. */
 #include "base/error.h"
 #include "base/panic.h"
 #include "contract/level.h"
@@ -25,7 +25,7 @@ static void found_at_level(struct process *process, uint32_t level)
 static void start(struct mix *mix)
 {
     upgraded = 0;
-    uint32_t level = LEVEL_SHARDS - 1 + mix_setting(mix, FEATURE_upgrade, LEVEL_NEWEST - LEVEL_SHARDS + 1);
+    uint32_t level = (const uint32_t[]){1, 6, LEVEL_SERVED_MIN}[mix_setting(mix, FEATURE_upgrade, 3)];
     for (uint32_t place = 0; place < world_founders(&mix->options); place++)
         found_at_level(&mix->world->processes[place], level);
 }

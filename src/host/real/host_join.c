@@ -23,7 +23,7 @@ enum {
     NOTE_SIZE = GATEWAYS_AT + DIRECTORY_CLIENTS_MAX * SEAT_SIZE,
     SCRATCH_SIZE = 1 << 20,
 };
-_Static_assert((int)NOTE_SIZE <= (int)NOTE_BYTES_FEW, "it is one note");
+_Static_assert((int)NOTE_SIZE <= (int)NOTE_BYTES_MAX, "it is one note");
 
 /* ---- the note ---- */
 

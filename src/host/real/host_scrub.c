@@ -71,7 +71,6 @@ void host_print_scrubbing(const struct real_host *host, struct buffer *out)
         {"asked_left", status.asked_left},
         {"comparisons", counters->comparisons},
         {"left_compared", status.left_compared},
-        {"groups_below_level", status.groups_below_level},
         {"unrepaired", status.unrepaired},
         {"groups_outvoted", status.groups_outvoted},
         {"groups_disputed", status.groups_disputed},

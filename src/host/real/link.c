@@ -298,17 +298,6 @@ static void greeted(struct link *link, const struct greeting *greeting, size_t s
         refuse(link, sentence);
         return;
     }
-    if (link->peer == NULL && peer->dialled && greeting->card.level < LEVEL_LIVES) {
-        snprintf(sentence, sizeof sentence, "node %u dialled a node with a higher id; compare --peers on both",
-                 greeting->node);
-        refuse(link, sentence);
-        return;
-    }
-    if (link->peer != NULL && peer_takes_no_turns(peer, greeting)) {
-        link_close(link);
-        transport_schedule(transport);
-        return;
-    }
     if (TRANSPORT_BUFFER_SIZE - peer->filled < sizeof link->received) {
         refuse(link, "the bytes of its last connection are still being read");
         return;
@@ -316,8 +305,7 @@ static void greeted(struct link *link, const struct greeting *greeting, size_t s
     strangers_remove(link);
     link->up = true;
     link->line = (struct pulse_line){.fd = link->fd, .tls = link->tls};
-    if (greeting->card.level >= LEVEL_STEPS)
-        pulse_add(&transport->pulse, &link->line);
+    pulse_add(&transport->pulse, &link->line);
     if (link->greeting_sent == link->greeting_size)
         link_want_write(link, false);
     char address[NODE_GREETING_SIZE_MAX];
@@ -356,7 +344,7 @@ static void answer_text(struct link *link)
 static bool is_second(const struct link *link, const struct greeting *greeting)
 {
     const struct peer *peer = link->peer == NULL ? peer_find(link->transport, greeting->node) : NULL;
-    return peer != NULL && peer->dialled && greeting->card.level >= LEVEL_LIVES && peer_dialled_lately(peer);
+    return peer != NULL && peer->dialled && peer_dialled_lately(peer);
 }
 
 /* Two processes have one number: the first to come keeps it as long as it is heard. After a restart the former

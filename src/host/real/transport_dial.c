@@ -9,22 +9,19 @@
  * alone, and when the other has moved only that one can dial. It does so once it has had no connection for
  * TRANSPORT_TURN_MS. If both come to dial at a time, the one with the higher id refuses as long as its own connection,
  * or an attempt that was answered, is younger than that: the other must have begun before it heard of it. An older one
- * is dead or stale, or it would not dial. A build that speaks level 1 takes no such connection, and is seldom asked
- * again. */
+ * is dead or stale, or it would not dial. */
 #include <errno.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/error.h"
-#include "contract/level.h"
 #include "host/real/clock.h"
 #include "host/real/lookup.h"
 #include "host/real/transport_internal.h"
 
 enum {
     RESOLVED_MAX = 64, /* addresses of one name that are tried in turn */
-    OLD_BUILD_S = 60,  /* until one that takes no connection from here is asked again: it may have been exchanged */
 };
 
 void peer_dial_later(struct peer *peer, bool was_steady)
@@ -54,14 +51,6 @@ void peer_dial_in_turn(struct peer *peer)
 {
     if (!peer->dialled && (peer->link != NULL || !node_peer_is_on_demand(peer->transport->node, peer->node)))
         peer->dial_at_ns = clock_monotone_ns() + TRANSPORT_TURN_MS * NS_PER_MS;
-}
-
-bool peer_takes_no_turns(struct peer *peer, const struct greeting *greeting)
-{
-    if (peer->dialled || greeting->card.level >= LEVEL_LIVES)
-        return false;
-    peer->dial_at_ns = clock_monotone_ns() + OLD_BUILD_S * NS_PER_S;
-    return true;
 }
 
 void peer_dial_end(struct peer *peer)

@@ -148,8 +148,6 @@ void peer_read(struct peer *peer);
 bool peer_must_dial(const struct peer *peer);
 /* The connection is gone, or there was none yet: if the peer is to dial, it gets the time to. */
 void peer_dial_in_turn(struct peer *peer);
-/* It was dialled though it has the higher id, and its build refuses that. */
-bool peer_takes_no_turns(struct peer *peer, const struct greeting *greeting);
 /* There is a connection: attempts to make one end. */
 void peer_dial_end(struct peer *peer);
 /* There is a connection, or an attempt that was answered, that the peer may not have heard of when it dialled. */

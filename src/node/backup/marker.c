@@ -45,7 +45,7 @@ static bool read_word(uint32_t level, const struct command *command, struct mark
     uint32_t time = (uint32_t)(packed & 0xffff) >> 2, time_ms = time & ~(uint32_t)WORD_TRIAL;
     *out = (struct marker_word){(enum marker_kind)(packed & 3), packed >> 16, .group = load_u32(bytes.data + 8)};
     *(time == time_ms ? &out->hold_ms : &out->trial_ms) = time_ms;
-    if (level >= LEVEL_ABSENT_SHARDS && argument_next(&rest, &bytes))
+    if (level >= LEVEL_TRANSFERS && argument_next(&rest, &bytes))
         out->absent = bytes;
     if (out->absent.size > ABSENT_BYTES_MAX) /* only a node that lies sends that, and all would have to store it */
         return false;

@@ -46,7 +46,7 @@ void member_note_silent_shards(struct member *first)
 bool member_choose_absent_shards(const struct member *first, struct buffer *out)
 {
     const struct marking *marking = marking_of(first);
-    const struct directory *directory = member_level(first) >= LEVEL_ABSENT_SHARDS ? directory_of(first) : NULL;
+    const struct directory *directory = directory_of(first);
     bool one_is_back = false;
     for (uint32_t place = 0; directory != NULL && place < directory->count; place++) {
         uint32_t group = directory->groups[place].number;

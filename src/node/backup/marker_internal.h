@@ -45,7 +45,7 @@
 #include "node/part.h"
 #include "node/succession/succession.h"
 
-enum { MARKER_MEMBERS_MAX = 64, LEVEL_ABSENT_SHARDS = LEVEL_TRANSFERS };
+enum { MARKER_MEMBERS_MAX = 64 };
 /* Followers and learners of the first group share this place. It counts only where nobody lies, as one witness. */
 enum { MARKER_FOLLOWERS_PLACE = MARKER_MEMBERS_MAX - 1 };
 

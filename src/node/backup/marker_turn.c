@@ -32,8 +32,7 @@ bool directory_needs_markers(const struct directory *directory)
 static bool sees_rounds(const struct member *member)
 {
     return member->orderer != 0 && member->adopting.phase == ADOPT_NONE && member_takes_words(member) &&
-           member->role->holds_copy && member_level_written(member) >= LEVEL_OPERATED &&
-           member_seats(member, member->spec->self);
+           member->role->holds_copy && !member_is_outdated(member) && member_seats(member, member->spec->self);
 }
 
 static bool takes_part(const struct member *member)
@@ -54,13 +53,11 @@ static uint32_t hold_for_all_ms(const struct node *node, uint32_t hold_ms)
     return needed_ms > MARKER_HOLD_MS && needed_ms > hold_ms ? needed_ms : hold_ms;
 }
 
-/* The word as that group's level allows it. */
-static struct marker_word begin_word(const struct member *member, uint64_t round, uint32_t hold_ms, uint32_t trial_ms)
+static struct marker_word begin_word(uint64_t round, uint32_t hold_ms, uint32_t trial_ms)
 {
-    bool far = member_level(member) >= LEVEL_DISTANCE;
-    uint32_t most_ms = far ? MARKER_FAR_MS_MAX : MARKER_HOLD_MS_MAX;
-    return (struct marker_word){MARKER_BEGIN, round, .hold_ms = hold_ms < most_ms ? hold_ms : most_ms,
-                                .trial_ms = far ? trial_ms : 0};
+    return (struct marker_word){MARKER_BEGIN, round,
+                                .hold_ms = hold_ms < MARKER_FAR_MS_MAX ? hold_ms : MARKER_FAR_MS_MAX,
+                                .trial_ms = trial_ms};
 }
 
 /* Proposes the next round. While it is open, the first group's marker and then the others' must be ordered, one after
@@ -73,21 +70,20 @@ static void propose_round(struct member *first, uint32_t asked_ms)
     bool holds = asked_ms > 0 || (last->phase != MARKER_GIVEN_UP && !one_is_back);
     uint32_t travel_ms = (uint32_t)(2 * node_travel_ns(first->node) / NS_PER_MS);
     uint32_t time_ms = hold_for_all_ms(first->node, asked_ms > 0 ? asked_ms : MARKER_HOLD_MS) + travel_ms;
-    struct marker_word word = begin_word(first, last->round + 1, holds ? time_ms : 0,
+    struct marker_word word = begin_word(last->round + 1, holds ? time_ms : 0,
                                          !holds && time_ms > MARKER_HOLD_MS ? time_ms : 0);
     word.absent = buffer_span(&absent);
     (void)member_marker_say(first, &word);
     buffer_free(&absent);
 }
 
-bool node_marker_ask(struct node *node, uint64_t round, uint32_t hold_ms)
+void node_marker_ask(struct node *node, uint64_t round, uint32_t hold_ms)
 {
     struct member *first = node->members[0];
     const struct marking *marking = marking_of(first);
     if (takes_part(first) && round == marking->last.round + 1 && marking->last.phase != MARKER_OPEN &&
         marking->ask_ns <= node->now_ns)
         propose_round(first, hold_ms);
-    return member_level(first) >= LEVEL_OPERATED;
 }
 
 /* ---- who has ordered its marker ---- */
@@ -150,14 +146,14 @@ static struct marker_word joining_word(const struct member *member, const struct
 {
     const struct marker *lead = &marking_of(first)->last;
     if (!is_absent(first, member->spec->group) || rule_is_off(member->spec, MARKER_ABSENT_SHARD_COUNTS))
-        return begin_word(member, lead->round, lead->hold_ms, lead->trial_ms);
-    return begin_word(member, lead->round, 0, 0);
+        return begin_word(lead->round, lead->hold_ms, lead->trial_ms);
+    return begin_word(lead->round, 0, 0);
 }
 
 /* A shard that is only slow says so, lest it be taken for absent. */
 static bool answers_late(const struct member *member, const struct member *first)
 {
-    return member->spec->is_shard && member_level(first) >= LEVEL_ABSENT_SHARDS &&
+    return member->spec->is_shard &&
            (marking_of(first)->last.phase == MARKER_GIVEN_UP || is_absent(first, member->spec->group));
 }
 

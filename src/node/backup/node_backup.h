@@ -8,7 +8,7 @@
 /* ---- markers (marker_internal.h) ---- */
 
 enum { MARKER_HOLD_MS = 100, MARKER_HOLD_MS_MAX = 1000, MARKER_INTERVAL_MS = 1000 };
-enum { MARKER_FAR_MS_MAX = 5000 }; /* from LEVEL_DISTANCE on: of a round between distant nodes */
+enum { MARKER_FAR_MS_MAX = 5000 }; /* of a round between distant nodes */
 
 enum marker_phase { MARKER_ENDED, MARKER_OPEN, MARKER_GIVEN_UP };
 
@@ -63,8 +63,8 @@ static inline bool point_slots_agree(uint32_t wanted_end, uint32_t own_end)
 
 /* Between rounds, with so many groups beside the first: each round wakes them all. */
 int64_t marker_interval_ns(uint32_t groups);
-/* Proposes that round, if it is the next and may begin now. False: the level does not allow for markers. */
-bool node_marker_ask(struct node *node, uint64_t round, uint32_t hold_ms);
+/* Proposes that round, if it is the next and may begin now. */
+void node_marker_ask(struct node *node, uint64_t round, uint32_t hold_ms);
 /* The round that this delivery proposes to begin, or 0. Its group may decline, and begin that round later. */
 uint64_t marker_round_proposed(const struct stream_delivery *delivery);
 

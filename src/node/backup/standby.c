@@ -226,7 +226,7 @@ static void ask_for_round(struct node *node)
     if (!marker_is_whole(&first->last) || first->begin_ns > node->now_ns || standby->ask_ns > node->now_ns)
         return;
     standby->ask_ns = node->now_ns + marker_interval_ns(node->directory.count);
-    (void)node_marker_ask(node, first->last.round + 1, MARKER_HOLD_MS);
+    node_marker_ask(node, first->last.round + 1, MARKER_HOLD_MS);
 }
 
 static void look_for_point(struct node *node)

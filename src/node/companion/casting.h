@@ -16,7 +16,7 @@
 /* Ops of the commands in its bundles. */
 enum cast_op {
     CAST_MESSAGE = 1, /* channel, message */
-    /* u64 number of a view, u64 count at its beginning; then, not from older builds, u64 digest. One without arguments
+    /* u64 number of a view, u64 count at its beginning; then u64 digest. One without arguments
      * is the empty message of a barrier, which receivers neither count nor hand on. */
     CAST_TALLY,
 };

@@ -101,7 +101,7 @@ static void unwatch(struct peer *peer)
 
 static void tell(struct node *node, struct peer *peer)
 {
-    if (companions_of(node)->detecting != NULL && peer_is_node(peer) && peer->card.level >= LEVEL_TOPICS)
+    if (companions_of(node)->detecting != NULL && peer_is_node(peer))
         node_talk_send(node, peer, NODE_DETECTOR, &detector_type,
                        &(struct node_detector){companions_of(node)->detecting->digest});
 }

@@ -110,12 +110,11 @@ static void install(struct casting *self, const struct effect_view *view)
 static void hear_tally(struct casting *self, const struct command *command)
 {
     struct span rest = command->arguments, both, digest;
-    if (!self->doubts || !argument_next(&rest, &both) || both.size != 16 || load_u64(both.data) != self->view.number)
+    if (!self->doubts || !argument_next(&rest, &both) || both.size != 16 || load_u64(both.data) != self->view.number ||
+        !argument_next(&rest, &digest) || digest.size != 8)
         return;
     self->doubts = false;
-    struct tally told = {load_u64(both.data + 8), self->tally.digest};
-    if (argument_next(&rest, &digest) && digest.size == 8)
-        told.digest = load_u64(digest.data);
+    struct tally told = {load_u64(both.data + 8), load_u64(digest.data)};
     if (told.count != self->tally.count || told.digest != self->tally.digest)
         casting_tell_missed(self);
     self->tally = told;
@@ -211,7 +210,7 @@ bool casting_hand_in(struct casting *self, struct buffer *bundle, uint32_t count
                                   .incarnation = companion->life,
                                   .first_number = self->next_number,
                                   .first_incomplete = self->next_number,
-                                  .level = LEVEL_TOPICS};
+                                  .level = LEVEL_SERVED_MIN};
     bundle_header_write(bundle->data, &header);
     const struct event_request request = {.kind = REQUEST_UPDATE,
                                           .incarnation = companion->life,
@@ -248,7 +247,7 @@ static void say_tally(struct casting *self)
 static bool may_send(const struct companion *companion, const struct peer *to, uint8_t slot)
 {
     (void)companion;
-    return to->card.level >= LEVEL_TOPICS && (slot != DETECTOR_SLOT || !to->watched);
+    return slot != DETECTOR_SLOT || !to->watched;
 }
 
 void node_topics_receive(struct node *node, const struct header *header, struct span body)

@@ -32,8 +32,8 @@ int node_groups_write_note(struct node *node, const struct directory *directory,
     struct buffer bytes = {.heap = node->heap};
     int error = ERROR_NO_MEMORY;
     size_t size = directory_size(directory);
-    size_t room = node->identity.level >= LEVEL_TRANSACTIONS ? NOTE_BYTES_MAX : NOTE_BYTES_FEW;
-    if (buffer_grow(&bytes, NOTE_HEAD_SIZE) != NULL && node_known_note(node, &bytes, room > size ? room - size : 0) &&
+    size_t room = size < NOTE_BYTES_MAX ? NOTE_BYTES_MAX - size : 0;
+    if (buffer_grow(&bytes, NOTE_HEAD_SIZE) != NULL && node_known_note(node, &bytes, room) &&
         buffer_reserve(&bytes, size)) {
         store_u64(bytes.data, first_from);
         bytes.size += directory_encode(directory, bytes.data + bytes.size);

@@ -179,7 +179,8 @@ void member_client_request(struct member *member, const struct peer *client, con
                            struct span bytes)
 {
     if (answered_from_session(member, client, bundle)) return;
-    bool taken = !member_client_waits(member, bundle) && !member_lacks_first_grant(member) &&
+    bool taken = !member_is_outdated(member) && !member_client_waits(member, bundle) &&
+                 !member_lacks_first_grant(member) &&
                  hand_in(member, REQUEST_UPDATE, bundle, bundle->first_number, bundle->count, bytes);
     if (!taken && !rule_is_off(member->spec, RULE_RETURNED_KEPT))
         member_client_keep(member, bundle, bytes);
@@ -214,7 +215,7 @@ static struct look *place_of_look(struct member *member, uint32_t client, size_t
 
 static void take_look(struct member *member, const struct peer *client, const struct bundle *bundle, struct span bytes)
 {
-    struct look *look = place_of_look(member, client->id, bytes.size);
+    struct look *look = member_is_outdated(member) ? NULL : place_of_look(member, client->id, bytes.size);
     if (look == NULL) return;
     buffer_init(&look->bundle, member->node->heap);
     if (!buffer_append(&look->bundle, bytes.data, bytes.size)) return;

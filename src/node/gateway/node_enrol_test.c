@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "base/error.h"
+#include "node/identity/identity_internal.h"
 #include "base/time.h"
 #include "service/commands.h"
 #include "service/directory/kv_groups.h"
@@ -91,14 +92,19 @@ static bool accepted(struct machine *machine, uint32_t client)
                             .type = 1,
                             .sender = client,
                             .incarnation = 1,
-                            .position = 1,
                             .sequence = machine->options.cluster};
-    uint8_t bytes[HEADER_SIZE];
+    uint8_t bytes[HEADER_SIZE + 1 + NODE_CARD_SIZE] = {};
     struct greeting greeting;
     char why[256];
-    header_seal(0, &header, (struct span){0}, (struct span){0}, bytes);
+    node_greeting_of(machine->node, &greeting);
+    const struct node_card card = {.level = LEVEL_NEWEST,
+                                   .birth_level = BIRTH_LEVEL_OF_GATEWAY,
+                                   .standing = STANDING_NEW,
+                                   .name = greeting.card.name};
+    header.length = 1 + (uint32_t)node_card_encode(&card, bytes + HEADER_SIZE + 1);
+    header_seal(0, &header, span_of(bytes + HEADER_SIZE, header.length), (struct span){0}, bytes);
     int64_t result = node_greeting_read(machine->node, span_of(bytes, sizeof bytes), &greeting, why, sizeof why);
-    assert_true(result == HEADER_SIZE || result == ERROR_WRONG_NODE);
+    assert_true(result == HEADER_SIZE + header.length || result == ERROR_WRONG_NODE);
     return result > 0;
 }
 
@@ -124,7 +130,7 @@ static void the_directory_says_who_is_welcome(void **state)
     assert_int_equal(listed(machine), 1);
     check_call(0, CLIENT, false, 7);
     node_peer_connected(machine->node,
-                        &(struct greeting){.node = CLIENT, .incarnation = 1, .card.level = LEVEL_OLDEST});
+                        &(struct greeting){.node = CLIENT, .incarnation = 1, .card.level = LEVEL_NEWEST});
     assert_true(node_peer_welcome(machine->node, CLIENT));
     enrol(machine, CLIENT + 1, 0); /* without a key */
     assert_int_equal(call_count, 1);
@@ -185,7 +191,7 @@ static void another_key_is_another_client(void **state)
     struct machine *machine = bench_machine(*state, 1);
     enrol(machine, CLIENT, 7);
     node_peer_connected(machine->node,
-                        &(struct greeting){.node = CLIENT, .incarnation = 1, .card.level = LEVEL_OLDEST});
+                        &(struct greeting){.node = CLIENT, .incarnation = 1, .card.level = LEVEL_NEWEST});
     uint8_t number[4], key[DIRECTORY_KEY_SIZE] = {8};
     store_u32(number, CLIENT);
     for (int i = 0; i < 2; i++) {
@@ -209,7 +215,7 @@ static void what_is_under_way_of_an_expelled_one_is_dropped(void **state)
     struct machine *machine = bench_machine(*state, 1);
     enrol(machine, CLIENT, 7);
     node_peer_connected(machine->node,
-                        &(struct greeting){.node = CLIENT, .incarnation = 1, .card.level = LEVEL_OLDEST});
+                        &(struct greeting){.node = CLIENT, .incarnation = 1, .card.level = LEVEL_NEWEST});
     uint8_t number[4];
     store_u32(number, CLIENT);
     struct buffer *out = node_request_begin(machine->node, 0, false);
@@ -270,7 +276,7 @@ static void without_a_key_there_is_no_proof(void **state)
     for (uint8_t key = 0; key <= 1; key++) {
         enrol(machine, CLIENT, key);
         node_peer_connected(machine->node,
-                            &(struct greeting){.node = CLIENT, .incarnation = 1, .card.level = LEVEL_OLDEST});
+                            &(struct greeting){.node = CLIENT, .incarnation = 1, .card.level = LEVEL_NEWEST});
         assert_int_equal(node_receive(machine->node, CLIENT, bytes, sizeof bytes), sizeof bytes);
         machine_settle(machine);
         assert_int_equal(macs, key); /* with a key its proof is looked at, and good: the bundle is empty */

@@ -78,17 +78,15 @@ static bool is_missing(const struct node *node, uint32_t id)
     return is_named(node, id) && !names_too_many(node);
 }
 
-/* One of a build that knows no lives is taken for a member: it cannot say otherwise. */
 static bool is_member(const struct node *node, const struct peer *peer)
 {
-    return is_other(peer) && peer->connected &&
-           (peer->card.level < LEVEL_LIVES ||
-            (peer->card.standing == STANDING_MEMBER && starts_of(node, peer)->told_known));
+    return is_other(peer) && peer->connected && peer->card.standing == STANDING_MEMBER &&
+           starts_of(node, peer)->told_known;
 }
 
 static bool is_new(const struct peer *peer)
 {
-    return is_other(peer) && peer->connected && peer->card.level >= LEVEL_LIVES && peer->card.standing == STANDING_NEW;
+    return is_other(peer) && peer->connected && peer->card.standing == STANDING_NEW;
 }
 
 /* ---- becoming a member ---- */
@@ -345,8 +343,8 @@ void node_arrive_birth(struct node *node, const struct node_birth *birth)
         return;
     if (identity_of(node)->seeker != 0 && identity_of(node)->seeker_cluster != birth->cluster)
         return;
-    if (birth->lives.size % LIFE_SIZE != 0 || birth->lives.size / LIFE_SIZE > IDENTITY_LIVES_MAX ||
-        birth->level < LEVEL_LIVES || birth->level > LEVEL_NEWEST || birth->cluster == 0) {
+    if (birth->lives.size % LIFE_SIZE != 0 || birth->lives.size / LIFE_SIZE > IDENTITY_LIVES_MAX || birth->level == 0 ||
+        birth->level > LEVEL_NEWEST || birth->cluster == 0) {
         node_reject(node, REJECT_BODY);
         return;
     }

@@ -362,26 +362,27 @@ static void an_old_disk_does_not_take_over_the_life_of_a_newer_one(void **state)
     assert_true(node_begins_anew(third->node));
 }
 
-/* A node of an older build is among them: its greeting has no card. */
+/* A node of an older build is among them. */
 static void nothing_new_is_said_before_all_understand_it(void **state)
 {
     struct bench *bench = *state;
     struct machine *first = bench_machine(bench, 1);
     assert_int_equal(machine_start(first, true), 0);
     struct member *member = first->node->members[0];
-    member->sessions.level = first->node->identity.birth_level = first->node->identity.level = LEVEL_OLDEST;
-    node_peer_connected(first->node, &(struct greeting){.node = 2, .incarnation = 1, .card = {.level = LEVEL_OLDEST}});
+    member->sessions.level = first->node->identity.birth_level = first->node->identity.level = LEVEL_SERVED_MIN;
+    node_peer_connected(first->node,
+                        &(struct greeting){.node = 2, .incarnation = 1, .card = {.level = LEVEL_SERVED_MIN}});
     node_peer_connected(first->node, &(struct greeting){.node = 3, .incarnation = 1, .card = {.level = LEVEL_NEWEST}});
     bench->now_ns += 3 * NS_PER_S;
     machine_settle(first);
-    assert_int_equal(member_level(member), LEVEL_OLDEST);
+    assert_int_equal(member_level(member), LEVEL_SERVED_MIN);
     struct node_card holding = {.level = LEVEL_NEWEST, .holds_level = true};
     node_level_ask(first->node); /* too early, and not remembered */
     machine_settle(first);
     node_peer_connected(first->node, &(struct greeting){.node = 2, .incarnation = 2, .card = holding});
     bench->now_ns += 3 * NS_PER_S;
     machine_settle(first);
-    assert_int_equal(member_level(member), LEVEL_OLDEST);
+    assert_int_equal(member_level(member), LEVEL_SERVED_MIN);
     assert_int_equal(node_levels(first->node).holder, 2);
     node_peer_connected(first->node, &(struct greeting){.node = 2, .incarnation = 3, .card = {.level = LEVEL_NEWEST}});
     bench->now_ns += 3 * NS_PER_S;

@@ -273,10 +273,7 @@ uint32_t node_founders_hash(const struct node *node)
 bool node_founders_agree(const struct node *node, const struct node_card *card, char *why, size_t why_size)
 {
     uint32_t own = node_founders_hash(node);
-    /* A node of the first release runs only with the list that its tag was computed from, and tells no hash. */
-    bool differs = card->level < LEVEL_LIVES ? node_founders_are_unconfirmed(node, &node->identity)
-                                             : card->founders != 0 && card->founders != own;
-    if (own == 0 || !differs)
+    if (own == 0 || card->founders == 0 || card->founders == own)
         return true;
     const struct identity_nodes given = given_members(node);
     char text[LIST_TEXT_SIZE];

@@ -135,7 +135,6 @@ static void nor_does_it_record_or_act_on_a_list_that_nobody_confirms(void **stat
     make_old(LEVEL_OLDEST);
     assert_int_equal(start(first, 2), OK);
     assert_false(agrees_with(&second.card));
-    assert_false(agrees_with(&(struct node_card){.level = LEVEL_OLDEST}));
     assert_string_equal(first->node->identity.name, "");
     assert_int_equal(start(first, FOUNDERS), OK);
     assert_true(agrees_with(&second.card));

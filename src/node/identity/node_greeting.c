@@ -1,10 +1,9 @@
 /* The greeting that a connection begins with: a header (the cluster's number in `sequence`, the level that the other
  * must speak in `position`, the newest that is spoken in `version`), the address for clients, a zero byte, and what the
- * node says of itself (node_lives.c). A build that knows the address alone passes over the rest.
+ * node says of itself (node_lives.c).
  *
  * Who dials greets first, and names in `group` whom it looks for; who was dialled answers by its own greeting, or, when
- * it does not take the one whose number it read, by a refusal: a header alone, with the reason in `group`. The first
- * release wrote 0 there and does not read it. */
+ * it does not take the one whose number it read, by a refusal: a header alone, with the reason in `group`. */
 #include "node/node_greeting.h"
 
 #include <stdio.h>
@@ -16,13 +15,12 @@
 
 enum { GREETING_TYPE = 1, REFUSAL_TYPE = 2 };
 
-/* Clients and their members say nothing to each other that would need the group's level. But it is the client that
- * enforces the rights of users. */
+/* Clients and their members say nothing to each other that would need the group's level. */
 static uint32_t level_between(const struct node *node, uint32_t other)
 {
     const struct peer *peer = node_peer_of(node, other);
     bool client = !node_can(node)->join_cluster || (peer != NULL && !peer_is_node(peer));
-    return client ? node_level_of_clients(node) : node_level(node);
+    return client || node_level(node) < LEVEL_SERVED_MIN ? LEVEL_SERVED_MIN : node_level(node);
 }
 
 static size_t seal(const struct node *node, uint32_t to, uint16_t type, uint32_t word, struct span body,
@@ -86,14 +84,13 @@ static int refuse(char *why, size_t why_size, int error, const char *text)
     return error;
 }
 
-/* Parts the body into address and card; the card of an older build is what its header tells. */
+/* Parts the body into address and card. A refusal has neither. */
 static bool read_body(const struct header *header, struct span body, struct greeting *out)
 {
     *out = (struct greeting){.node = header->sender, .incarnation = header->incarnation, .client_address = body};
-    out->card = (struct node_card){.level = LEVEL_OLDEST, .birth_level = LEVEL_OLDEST, .cluster = header->sequence};
     const uint8_t *end = body.size > 0 ? memchr(body.data, 0, body.size) : NULL;
     if (header->type == REFUSAL_TYPE || end == NULL)
-        return true;
+        return header->type == REFUSAL_TYPE;
     out->client_address.size = (size_t)(end - body.data);
     return node_card_decode(span_of(end + 1, body.size - out->client_address.size - 1), &out->card);
 }
@@ -111,10 +108,6 @@ uint32_t node_greeting_seeks(struct span bytes, struct greeting *out)
  * yet. */
 static bool same_cluster(const struct node *node, const struct node_card *card)
 {
-    if (card->level < LEVEL_LIVES) {
-        uint64_t own = node->identity.cluster != 0 ? node->identity.cluster : node->options->cluster;
-        return card->cluster == own;
-    }
     struct greeting own;
     node_greeting_of(node, &own);
     if (card->name != own.card.name)
@@ -145,13 +138,13 @@ static int refused_there(const struct header *header, struct greeting *out, char
     return refuse(why, why_size, ERROR_PERMISSION, reasons[out->refusal]);
 }
 
-/* A gateway has no standing, and the oldest birth level. A node that is still being filled does not know which ones are
+/* A gateway has no standing. A node that is still being filled does not know which ones are
  * enrolled, so it answers ERROR_BUSY, and the host hangs up without a refusal. */
 static bool may_be_enrolled(const struct node *node, const struct node_card *card)
 {
     const struct member *first = node->members[0];
     uint64_t version;
-    if (card->standing != STANDING_NEW || card->birth_level != LEVEL_OLDEST)
+    if (card->standing != STANDING_NEW || card->birth_level != BIRTH_LEVEL_OF_GATEWAY)
         return false;
     return node->arriving || (first->role->is_fed && first->orderer == 0) ||
            (node_copy_directory_version(node, 0, &version) && version > node->directory.version);
@@ -174,6 +167,10 @@ static int64_t read_greeting(const struct node *node, struct span bytes, struct 
         return refuse(why, why_size, ERROR_CORRUPT, "its greeting is damaged");
     if (header.position > LEVEL_NEWEST)
         return refuse_level(node, &header, why, why_size);
+    if (header.version < LEVEL_SERVED_MIN)
+        return refuse(why, why_size, ERROR_VERSION,
+                      "it runs a release before 1.0, which this one cannot work with; stop it, install this release "
+                      "there, and start it again with its data. A cluster of such nodes is upgraded by stopping all");
     if (!read_body(&header, body, out))
         return refuse(why, why_size, ERROR_INVALID, "its greeting makes no sense");
     if (header.type == REFUSAL_TYPE)

@@ -99,7 +99,6 @@ void node_greeting_of(const struct node *node, struct greeting *out)
 
 size_t node_card_encode(const struct node_card *card, uint8_t out[NODE_CARD_SIZE])
 {
-    /* Older builds pass over what follows the starts. */
     uint8_t starts[STARTS_FIELD_SIZE] = {[AT_HOLDS_LEVEL] = card->holds_level, [AT_VOTE] = (uint8_t)card->vote};
     store_u32(starts + AT_FOUNDERS, card->founders);
     store_u16(starts + AT_COMMAND_MIB, (uint16_t)card->command_mib);
@@ -248,9 +247,7 @@ static void tell_card(struct node *node, struct peer *to)
     uint8_t bytes[NODE_CARD_SIZE];
     invariant(message_decode(&talk_messages[NODE_CARD], span_of(bytes, node_card_encode(&greeting.card, bytes)), &body),
               "an own card is well formed");
-    if (peer_is_node(to) || to->card.level >= LEVEL_TRANSACTIONS) /* which may have come before the cluster had a number
-                                                                   */
-        identity_send(node, to, NODE_CARD, &body);
+    identity_send(node, to, NODE_CARD, &body);
 }
 
 void node_lives_announce(struct node *node)
@@ -325,7 +322,7 @@ bool member_lives_agree(struct member *member, struct peer *from, const struct h
     struct node *node = member->node;
     bool back = starts_of(node, from)->missed != 0;
     bool differ = header->synced != member_lives_digest(member) && !node_doubts(node);
-    if (from->card.level < LEVEL_LIVES || (!back && !differ))
+    if (!back && !differ)
         return true;
     if (node->now_ns - starts_of(node, from)->differed_ns >= DIFFER_MS * NS_PER_MS) {
         starts_of(node, from)->differed_ns = node->now_ns;
@@ -414,7 +411,7 @@ static void client_greeted(struct node *node, struct peer *client)
 
 void node_lives_greeted(struct node *node, struct peer *peer)
 {
-    if (!node_can(node)->join_cluster || peer->card.level < LEVEL_LIVES)
+    if (!node_can(node)->join_cluster)
         return;
     if (!peer_is_node(peer)) {
         client_greeted(node, peer);

@@ -152,7 +152,7 @@ static void tell_front_ports(struct node *node)
     struct own_identity *own = identity_of(node);
     own->front_ports_due = false;
     for (uint32_t i = 0; i < node->peer_count && node_can(node)->join_cluster; i++)
-        if (peer_is_node(&node->peers[i]) && node->peers[i].card.level >= LEVEL_SHARDS)
+        if (peer_is_node(&node->peers[i]))
             for (uint32_t place = 0; place < own->fronts.count; place++)
                 identity_send(node, &node->peers[i], NODE_FRONT_PORTS, &own->fronts.list[place]);
 }
@@ -175,7 +175,7 @@ static void tell_cluster_ports(struct node *node)
 {
     identity_of(node)->cluster_ports_due = false;
     for (uint32_t i = 0; i < node->peer_count && node_can(node)->join_cluster; i++)
-        if (peer_is_node(&node->peers[i]) && node->peers[i].card.level >= LEVEL_REDIS_8)
+        if (peer_is_node(&node->peers[i]))
             identity_send(node, &node->peers[i], NODE_CLUSTER_PORTS, &identity_of(node)->cluster_ports);
 }
 
@@ -191,13 +191,9 @@ void node_ports_tell(struct node *node)
         tell_cluster_ports(node);
     if (identity_of(node)->front_ports_due)
         tell_front_ports(node);
-    /* A gateway does not know the cluster's level, and goes by what each member speaks. */
-    if (node_can(node)->see_levels && node_level(node) < LEVEL_OPERATED)
-        return;
     identity_of(node)->ports_due = false;
     for (uint32_t i = 0; i < node->peer_count; i++)
-        if (node->peers[i].card.level >= LEVEL_OPERATED)
-            identity_send(node, &node->peers[i], NODE_PORTS, &identity_of(node)->ports);
+        identity_send(node, &node->peers[i], NODE_PORTS, &identity_of(node)->ports);
 }
 
 void node_ports_told(struct peer *from, const struct node_ports *ports)

@@ -51,12 +51,12 @@ static bool is_noted(const char *noted, const char *name)
 /* Of a directory that does not say whose it is. */
 static struct identity new_identity(const struct node_options *options)
 {
-    bool client = !node_capabilities_for(&options->groups[0])->see_levels; /* whose members may be of an older build */
+    bool client = !node_capabilities_for(&options->groups[0])->see_levels;
     struct identity identity = {.tag = options->cluster,
                                 .node = options->id,
                                 .standing = STANDING_NEW,
-                                .level = client ? LEVEL_OLDEST : LEVEL_NEWEST,
-                                .birth_level = client ? LEVEL_OLDEST : LEVEL_NEWEST};
+                                .level = client ? BIRTH_LEVEL_OF_GATEWAY : LEVEL_NEWEST,
+                                .birth_level = client ? BIRTH_LEVEL_OF_GATEWAY : LEVEL_NEWEST};
     return identity;
 }
 

@@ -164,7 +164,12 @@ static void a_level_above_that_of_a_checkpoint_is_refused(void **state)
 static void a_checkpoint_of_the_oldest_level_tells_the_level(void **state)
 {
     (void)state;
-    found_at(LEVEL_OLDEST);
+    assert_int_equal(machine_start(machine, false), OK);
+    bench_advance(bench, 3 * NS_PER_S);
+    machine_request(machine, false, TALLY_ADD, TOTAL, 1);
+    bench_advance(bench, NS_PER_S);
+    /* The checkpoint begins before the level can rise. */
+    machine->node->members[0]->sessions.level = LEVEL_OLDEST;
     take_checkpoint();
     raise_level();
     lose("identity");

@@ -243,7 +243,7 @@ bool node_group_status(const struct node *node, uint32_t group, struct node_grou
     member_status(member, &out->member);
     if (!node->arriving)
         return true;
-    out->level = LEVEL_OLDEST; /* the others will tell, and fronts remember the highest that they have seen */
+    out->level = LEVEL_SERVED_MIN; /* the others will tell, and fronts remember the highest that they have seen */
     out->member.role = "waiting";
     out->member.voter = false;
     return true;

@@ -56,7 +56,7 @@ static void look_at_all(struct node *node, uint64_t interval_records)
 bool member_carries_too_much(struct member *member)
 {
     struct node *node = member->node;
-    if (node->member_count == 1 || group_can(member->spec)->checkpoint_alone || member_level(member) < LEVEL_BOUNDS ||
+    if (node->member_count == 1 || group_can(member->spec)->checkpoint_alone ||
         rule_is_off(member->spec, SAFEGUARD_WINDOWS_BOUNDED))
         return false;
     uint64_t interval_records = (uint64_t)RECORDS_A_NUMBER * member->spec->tuning.checkpoint_interval;

@@ -122,6 +122,8 @@ bool node_knows_orderer(const struct node *node, uint32_t group)
 
 bool lane_is_held(const struct member *member, const struct lane *lane)
 {
+    if (member_is_outdated(member) && (lane->read || !member->role->votes))
+        return true;
     if (lane->read)
         return lane->awaits_order;
     /* An update that was handed in behind a long replay would end as INDETERMINATE. */

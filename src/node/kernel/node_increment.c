@@ -29,7 +29,7 @@ static bool takes_increments(const struct member *member, uint64_t data_bytes)
     const struct node *node = member->node;
     uint64_t least = node->options->increment_data_bytes_min;
     return least > 0 && data_bytes >= least && member->service->checkpoint_begin_base != NULL &&
-           group_can(member->spec)->checkpoint_alone && member_level(member) >= LEVEL_INCREMENTS &&
+           group_can(member->spec)->checkpoint_alone && !member_is_outdated(member) &&
            node->identity.level >= member_level(member); /* or a build that cannot read them might open the directory */
 }
 

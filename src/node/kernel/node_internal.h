@@ -357,8 +357,14 @@ size_t member_heap_size(const struct node_options *options, const struct group_s
 uint32_t member_level(const struct member *member);
 uint32_t member_level_written(const struct member *member);
 uint32_t node_level(const struct node *node);
-/* That a client must speak: one that knows no users would let everybody do everything. */
-uint32_t node_level_of_clients(const struct node *node);
+/* It has not executed LEVEL_SERVED_MIN yet. It serves no reads and no other nodes' requests then, and its own updates
+ * are ordered behind a command that raises the level. */
+static inline bool member_is_outdated(const struct member *member)
+{
+    return member->sessions.level < LEVEL_SERVED_MIN && member->role->has_state && member->protocol->traits.one_log;
+}
+/* Adds the command that raises the group's level to this node's updates, which must have room. */
+void member_request_level(struct member *member, uint32_t level);
 /* Its data is nearly what there is memory for. */
 bool member_is_cramped(const struct member *member);
 

@@ -34,7 +34,8 @@ bool lane_has_room(const struct member *member, const struct lane *lane);
 /* Turns the unanswered reads into updates, oldest first. Those that find no room set `awaits_order`. */
 void member_order_reads(struct member *member);
 
-/* Its bundles are kept from the member: updates by back-pressure (node_pressure.c), reads while they await order. */
+/* Its bundles are kept from the member: updates by back-pressure (node_pressure.c), reads while they await order, and
+ * both if the member is outdated and cannot raise the level with them. */
 bool lane_is_held(const struct member *member, const struct lane *lane);
 
 void member_counts_hand_in(struct member *member);

@@ -96,12 +96,12 @@ static uint64_t gap_cut(struct member *member)
     return status.voter || member->role->is_fed ? member->kept.mended_from : 0;
 }
 
-/* A PBFT member writes to the log in order to cut it: a few records, or below LEVEL_BOUNDS empty requests up to its
+/* A PBFT member writes to the log in order to cut it: a few records, or without the safeguard empty requests up to its
  * next regular checkpoint. If the log were shorter than what all groups write for that, they would never stop. */
 static bool is_worth_hurry(const struct member *member)
 {
     const struct node *node = member->node;
-    bool alone = member_level(member) >= LEVEL_BOUNDS && !rule_is_off(member->spec, SAFEGUARD_CUTS_ALONE);
+    bool alone = !rule_is_off(member->spec, SAFEGUARD_CUTS_ALONE);
     uint64_t each = alone ? CUT_BYTES_A_GROUP
                           : (uint64_t)member->spec->tuning.checkpoint_interval * HURRY_BYTES_A_NUMBER;
     return group_can(member->spec)->checkpoint_alone ||

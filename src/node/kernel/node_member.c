@@ -269,7 +269,7 @@ uint32_t member_level_written(const struct member *member)
 uint32_t node_level(const struct node *node)
 {
     if (node->arriving)
-        return LEVEL_OLDEST; /* the others will tell */
+        return LEVEL_SERVED_MIN; /* the others will tell */
     uint32_t level = node->identity.birth_level;
     for (uint32_t i = 0; i < node->member_count; i++)
         if (member_level(node->members[i]) > level)

@@ -153,7 +153,7 @@ static bool is_patient(const struct member *member, struct lane *lane, uint64_t 
     if (pending_of(lane, number)->cookie != NODE_COOKIE_OWN)
         return client_waits(member, lane, number);
     while (++number < outgoing->first + outgoing->count)
-        if (client_waits(member, lane, number))
+        if (client_waits(member, lane, number) || (lane_waiting(lane, number) && pending_of(lane, number)->lasts))
             return true;
     return false;
 }
@@ -259,7 +259,7 @@ static const char *why_refused(const struct member *member, const struct lane *l
         return too_few;
     if (lane->read || why_behind(member) != NULL)
         return member_why_unread(member);
-    if (lane_is_held(member, lane))
+    if (lane_is_held(member, lane) && !member_is_outdated(member))
         return held_back;
     return member->orderer != 0 ? no_turn : no_leader;
 }

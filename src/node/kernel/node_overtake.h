@@ -9,7 +9,7 @@
 
 /* True if requests wait in the lane, and none of them has been with the member. */
 bool lane_can_be_overtaken(struct lane *lane);
-/* Moves the one update of the open bundle in front of all others. */
+/* Moves the updates of the open bundle in front of all others. */
 void lane_overtake(struct member *member, struct lane *lane);
 
 #endif

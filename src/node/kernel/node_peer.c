@@ -155,14 +155,13 @@ void node_peer_greeted(struct node *node, struct peer *peer)
 }
 
 /* A node that has lost its identity cannot name its cluster, and still has to learn that it was removed. It is known by
- * the tag of its files and by a number that this cluster has given out. A gateway names no cluster either, but its
- * birth level is the oldest. */
+ * the tag of its files and by a number that this cluster has given out. A gateway names no cluster either. */
 static bool has_lost_identity(const struct node *node, const struct greeting *greeting)
 {
     const struct roster *cluster = node_known_roster(node, node->options->groups[0].group);
     const struct node_card *card = &greeting->card;
-    return card->standing == STANDING_NEW && card->birth_level > LEVEL_OLDEST && card->tag == node->options->cluster &&
-           cluster != NULL && greeting->node <= cluster->highest;
+    return card->standing == STANDING_NEW && card->birth_level != BIRTH_LEVEL_OF_GATEWAY &&
+           card->tag == node->options->cluster && cluster != NULL && greeting->node <= cluster->highest;
 }
 
 bool node_takes_stranger(const struct node *node, const struct greeting *greeting)
@@ -171,7 +170,7 @@ bool node_takes_stranger(const struct node *node, const struct greeting *greetin
     uint32_t strangers = 0;
     for (uint32_t i = 0; i < node->peer_count; i++)
         strangers += node->peers[i].kind == PEER_KIND_STRANGER;
-    if (strangers >= STRANGERS_MAX || card->level < LEVEL_OPERATED || node->identity.cluster == 0)
+    if (strangers >= STRANGERS_MAX || node->identity.cluster == 0)
         return false;
     return (card->standing == STANDING_MEMBER && card->cluster == node->identity.cluster) ||
            has_lost_identity(node, greeting);
@@ -528,7 +527,6 @@ uint64_t node_command_bytes_max(const struct node *node)
     uint64_t bytes = node->options->groups[0].tuning.command_bytes_max;
     for (uint32_t i = 0; i < node->peer_count && bytes > COMMAND_BYTES_DEFAULT; i++) {
         uint64_t told = (uint64_t)node->peers[i].card.command_mib << 20;
-        /* An older release does not tell its limit, and may have ignored the setting that raised this node's. */
         if (peer_is_node(&node->peers[i]) && node->peers[i].card.level != 0 && told >> 20 < bytes >> 20)
             bytes = told > COMMAND_BYTES_DEFAULT ? told : COMMAND_BYTES_DEFAULT;
     }
@@ -615,8 +613,6 @@ int64_t node_receive(struct node *node, uint32_t id, const uint8_t *bytes, size_
     struct peer *peer = node_peer_of(node, id);
     if (peer == NULL || !peer->connected)
         return ERROR_INVALID;
-    if (!peer_is_node(peer) && peer->card.level < LEVEL_NEWEST && peer->card.level < node_level_of_clients(node))
-        return ERROR_VERSION; /* its next greeting is refused with the reason */
     size_t at = 0;
     while (size - at >= HEADER_SIZE) {
         const uint8_t *message = bytes + at;
@@ -747,7 +743,7 @@ void node_peer_seated(struct node *node, struct peer *peer)
 void node_talk_send(struct node *node, struct peer *to, uint16_t type, const struct message_type *layout,
                     const void *body)
 {
-    if (!to->connected || to->card.level < LEVEL_LIVES)
+    if (!to->connected)
         return;
     uint8_t head[MESSAGE_HEAD_SIZE_MAX];
     struct span tail;

@@ -418,6 +418,7 @@ static void greetings_are_refused_with_a_reason(void **state)
         {ERROR_WRONG_NODE, "node id", good}, {ERROR_INVALID, "no greeting", good},
         {ERROR_INVALID, "no greeting", good}, {ERROR_INVALID, "no lockstep greeting", good},
         {ERROR_EXISTS, "own number", good}, {ERROR_VERSION, "speaks levels", good},
+        {ERROR_VERSION, "before 1.0", good},
     };
     cases[1].header.position = LEVEL_NEWEST + 1;
     cases[2].header.sender = 9;
@@ -426,7 +427,8 @@ static void greetings_are_refused_with_a_reason(void **state)
     cases[4].header.length = NODE_GREETING_SIZE_MAX;
     cases[5].header.magic++;
     cases[6].header.sender = 2; /* itself */
-    cases[7].header.version = LEVEL_OLDEST;
+    cases[7].header.version = LEVEL_NEWEST - 1;
+    cases[8].header.version = LEVEL_SERVED_MIN - 1;
     for (uint32_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         memcpy(bytes + HEADER_SIZE, i == 0 ? other.data : body.data, body.size);
         header_seal(0, &cases[i].header, i == 0 ? other : body, (struct span){0}, bytes);

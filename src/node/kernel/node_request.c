@@ -68,13 +68,18 @@ static void *ring_doubled(struct heap *heap, void *ring, uint64_t *mask, uint64_
     return doubled;
 }
 
-bool lane_has_room(const struct member *member, const struct lane *lane)
+static bool has_room_for(const struct member *member, const struct lane *lane, uint32_t count)
 {
     const struct node_options *options = member->node->options;
     uint64_t taken = lane->next_number - lane->first_incomplete + lane->preface + lane->reserved;
     /* Updates that come before the member has started leave a place for its first grant of memory. */
     taken += !member->started && !lane->read && member->memory != NULL && options->memory_bytes != 0;
-    return taken < options->window;
+    return taken + count <= options->window;
+}
+
+bool lane_has_room(const struct member *member, const struct lane *lane)
+{
+    return has_room_for(member, lane, 1);
 }
 
 bool node_request_room(const struct node *node, uint32_t group, bool read)
@@ -109,12 +114,8 @@ int64_t node_request_timeout_ns(const struct node *node)
     return node->options->request_timeout_ns + node_travel_ns(node);
 }
 
-struct buffer *node_request_begin(struct node *node, uint32_t group, bool read)
+static struct buffer *begin_command(struct node *node, struct lane *lane)
 {
-    struct member *member = node_asker_of(node, group);
-    struct lane *lane = &member->lanes[read];
-    if (lane->preface > 0 && node_request_room(node, group, read))
-        parts_on_member(member, MEMBER_PREFACE);
     if (lane->building_count == 0 && lane->building.size == 0) {
         if (lane->building.capacity == 0) lane->building = node_buffer_take(node);
         invariant(bundle_begin(&lane->building), "a bundle's header has room in the node's heap");
@@ -124,6 +125,32 @@ struct buffer *node_request_begin(struct node *node, uint32_t group, bool read)
         lane->building_first = lane->next_number;
     lane->command_at = lane->building.size;
     return &lane->building;
+}
+
+void member_request_level(struct member *member, uint32_t level)
+{
+    uint8_t argument[4];
+    store_u32(argument, level);
+    struct buffer *out = begin_command(member->node, &member->lanes[0]);
+    size_t at = command_begin(out, OP_LEVEL, 0, 1);
+    invariant(at != SIZE_MAX && command_argument(out, span_of(argument, sizeof argument)),
+              "a level has room in the node's heap");
+    command_end(out, at);
+    node_request_commit(member->node, member->spec->group, false, NODE_COOKIE_OWN);
+}
+
+struct buffer *node_request_begin(struct node *node, uint32_t group, bool read)
+{
+    struct member *member = node_asker_of(node, group);
+    struct lane *lane = &member->lanes[read];
+    /* Holding updates back would hold back the raise too, since a session executes its requests in order. So each
+     * bundle begins with one. If the window has no room for it, an earlier bundle has it. */
+    if (lane->building_count == 0 && !read && member_is_outdated(member) && member->role->votes &&
+        has_room_for(member, lane, 2))
+        member_request_level(member, LEVEL_SERVED_MIN);
+    if (lane->preface > 0 && node_request_room(node, group, read))
+        parts_on_member(member, MEMBER_PREFACE);
+    return begin_command(node, lane);
 }
 
 /* What is under way is copied many times, also at nodes whose data is full. node_request_bytes_max leaves room for one

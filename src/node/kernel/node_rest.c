@@ -150,7 +150,7 @@ static bool has_work(struct member *member)
 
 static bool can_rest(struct member *member)
 {
-    bool suits = member->role->compares_answers || (member->protocol->rests && member_level(member) >= LEVEL_RESTS);
+    bool suits = member->role->compares_answers || (member->protocol->rests && !member_is_outdated(member));
     return suits && !has_work(member) && !member_is_cramped(member) && !parts_busy(member, NEEDS_NO_REST) &&
            member->role->is_settled(member);
 }

@@ -437,7 +437,6 @@ static uint32_t word_of_loss(const struct opening *opening)
 static bool accept_loss(const struct opening *opening, const struct wal *wal)
 {
     struct inventory *inventory = &opening->node->inventory;
-    uint32_t most = opening->identity.level >= LEVEL_TRANSACTIONS ? INVENTORY_LOSSES_MAX : INVENTORY_LOSSES_FEW;
     for (uint32_t i = 0; i < opening->node->member_count; i++) {
         const struct restoring *restoring = &opening->restoring[i];
         uint32_t group = restoring->member->spec->group;
@@ -446,7 +445,7 @@ static bool accept_loss(const struct opening *opening, const struct wal *wal)
             continue;
         if (end < restoring->lost_from)
             end = restoring->lost_from;
-        if (inventory->loss_count >= most ||
+        if (inventory->loss_count >= INVENTORY_LOSSES_MAX ||
             !array_append(opening->node->heap, &inventory->losses, &inventory->loss_count, &inventory->loss_capacity,
                           (struct inventory_loss){group, restoring->lost_from, end}))
             return false;

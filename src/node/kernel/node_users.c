@@ -9,11 +9,3 @@ bool node_users_version(const struct node *node, uint64_t *out)
     *out = member->service->users_version != NULL ? member->service->users_version(member->service_self) : 0;
     return true;
 }
-
-uint32_t node_level_of_clients(const struct node *node)
-{
-    uint64_t version;
-    if (node_directory(node)->settings_count > 0) /* an older gateway could not read the directory */
-        return LEVEL_SETTINGS;
-    return node_users_version(node, &version) && version > 0 ? LEVEL_OPERATED : LEVEL_OLDEST;
-}

@@ -7,6 +7,9 @@
  *
  * One member that holds the level back is enough to keep it, so that the cluster can go back, until an operator asks.
  *
+ * Stored data may be below LEVEL_SERVED_MIN. Then each voter proposes that level as soon as there is a leader, whoever
+ * is away or holds it back: no node that speaks less is let in, and nothing is served before (member_is_outdated).
+ *
  * Where lies are masked, a liar can propose too early, or a level that nobody speaks. So a member ignores one that it
  * does not speak; if others do speak it, it counts among those that fail until it is upgraded. */
 #include "base/panic.h"
@@ -97,27 +100,11 @@ void node_level_ask(struct node *node)
     proposal_of(node->members[0])->level_again_ns = node->now_ns;
 }
 
-static void propose(struct member *member, uint32_t level)
-{
-    struct node *node = member->node;
-    uint32_t group = member->spec->group;
-    uint8_t argument[4];
-    store_u32(argument, level);
-    struct buffer *out = node_request_begin(node, group, false);
-    size_t at = command_begin(out, OP_LEVEL, 0, 1);
-    if (at == SIZE_MAX || !command_argument(out, span_of(argument, sizeof argument))) {
-        node_request_abandon(node, group, false);
-        return;
-    }
-    command_end(out, at);
-    node_request_commit(node, group, false, NODE_COOKIE_OWN);
-}
-
 static bool may_propose(const struct member *member)
 {
-    const struct node *node = member->node;
-    return member->sessions.level < LEVEL_NEWEST &&
-           (member->orderer == node->options->id || proposal_of(member)->level_asked) && member->role->has_state &&
+    bool is_in_turn = member->orderer == member->node->options->id || proposal_of(member)->level_asked ||
+                      (member_is_outdated(member) && member->orderer != 0 && member->role->votes);
+    return member->sessions.level < LEVEL_NEWEST && is_in_turn && member->role->has_state &&
            member->adopting.phase == ADOPT_NONE;
 }
 
@@ -145,8 +132,9 @@ static void member_level_turn(struct member *member)
         levels.spoken = LEVEL_NEWEST;
     bool held = levels.holder != 0 && member == node->members[0] && !proposal_of(member)->level_asked;
     proposal_of(member)->level_asked = false;
-    if (!held && levels.spoken > member->sessions.level && node_request_room(node, member->spec->group, false))
-        propose(member, levels.spoken);
+    uint32_t level = held || levels.spoken < LEVEL_SERVED_MIN ? LEVEL_SERVED_MIN : levels.spoken;
+    if (level > member->sessions.level && node_request_room(node, member->spec->group, false))
+        member_request_level(member, level);
 }
 
 static int64_t member_level_next_ns(const struct member *member)
@@ -162,7 +150,8 @@ static int64_t member_idle_until_ns(const struct member *member)
 /* A group may rest while the cluster's level is held, since it cannot go ahead of the first. */
 static bool is_behind_first(const struct member *member)
 {
-    return may_propose(member) && member_level(member) < member_level(member->node->members[0]);
+    return may_propose(member) &&
+           (member_is_outdated(member) || member_level(member) < member_level(member->node->members[0]));
 }
 
 static void member_level_raise(struct member *member, const struct command *command)

@@ -1,4 +1,5 @@
-/* What goes wrong without the rules of levels. identity/node_arrive_test.c has the upgrade that keeps them. */
+/* The levels that are only replayed, and what goes wrong without the rules of levels. identity/node_arrive_test.c has
+ * the upgrade that keeps them. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -11,7 +12,8 @@
 #include "node/level/level_rules.h"
 #include "testing/node_testing.h"
 
-/* Starts node 1 of a cluster at the oldest level, in which node 2 speaks `level`, and lets three seconds pass. */
+/* Starts node 1 of a cluster at the oldest level that is served, in which node 2 speaks `level`, and lets three seconds
+ * pass. */
 static struct node *upgrade(struct bench *bench, const char *const *rules_off, uint32_t level)
 {
     struct machine *first = bench_machine(bench, 1);
@@ -19,7 +21,7 @@ static struct node *upgrade(struct bench *bench, const char *const *rules_off, u
     first->spec.rules_off = rules_off;
     assert_int_equal(machine_start(first, true), 0);
     struct node *node = first->node;
-    node->members[0]->sessions.level = node->identity.birth_level = node->identity.level = LEVEL_OLDEST;
+    node->members[0]->sessions.level = node->identity.birth_level = node->identity.level = LEVEL_SERVED_MIN;
     node_peer_connected(node, &(struct greeting){.node = 2, .incarnation = 1, .card = {.level = level}});
     bench->now_ns += 3 * NS_PER_S;
     machine_settle(first);
@@ -31,8 +33,8 @@ static void without_the_rule_an_older_member_is_left_behind(void **state)
     (void)state;
     for (int off = 0; off <= 1; off++) {
         struct bench *bench = bench_create(2, &puppet_protocol, &tally_service);
-        struct node *node = upgrade(bench, off ? RULE_LIST(RULE_LEVEL_AWAITS_ALL) : NULL, LEVEL_OLDEST);
-        assert_int_equal(node_level(node), off ? LEVEL_NEWEST : LEVEL_OLDEST);
+        struct node *node = upgrade(bench, off ? RULE_LIST(RULE_LEVEL_AWAITS_ALL) : NULL, LEVEL_SERVED_MIN);
+        assert_int_equal(node_level(node), off ? LEVEL_NEWEST : LEVEL_SERVED_MIN);
         bench_free(bench);
     }
 }
@@ -69,9 +71,62 @@ static void a_node_stops_at_a_level_that_it_does_not_speak(void **state)
     bench_free(bench);
 }
 
+static uint32_t lowest_level; /* at which the service has executed a command */
+
+static void note_level(void *context, uint32_t group, const struct delivery *delivery)
+{
+    (void)context, (void)group;
+    if (delivery->command.op >= OP_SERVICE_FIRST && delivery->level < lowest_level)
+        lowest_level = delivery->level;
+}
+
+/* Node 1 of three holds the level back, and the others are away. */
+static struct machine *start_outdated(struct bench *bench)
+{
+    struct machine *first = bench_machine(bench, 1);
+    first->options.holds_level = true;
+    assert_int_equal(machine_start(first, true), 0);
+    struct node *node = first->node;
+    node->members[0]->sessions.level = node->identity.birth_level = node->identity.level = 1;
+    node->observer.applied = note_level;
+    lowest_level = UINT32_MAX;
+    return first;
+}
+
+static void an_outdated_group_rises_by_itself(void **state)
+{
+    (void)state;
+    struct bench *bench = bench_create(3, &puppet_protocol, &tally_service);
+    struct machine *first = start_outdated(bench);
+    bench_advance(bench, 3 * NS_PER_S);
+    assert_int_equal(node_level(first->node), LEVEL_SERVED_MIN);
+    assert_int_equal(first->node->identity.level, LEVEL_SERVED_MIN);
+    bench_free(bench);
+}
+
+static void nothing_is_served_before_the_level_has_risen(void **state)
+{
+    (void)state;
+    struct bench *bench = bench_create(3, &puppet_protocol, &tally_service);
+    struct machine *first = start_outdated(bench);
+    machine_puppet(first)->updates = PUPPET_KEEP;
+    machine_request(first, false, TALLY_ADD, 5, 1);
+    machine_request(first, true, TALLY_GET, 0, 2);
+    machine_settle(first);
+    assert_null(machine_answer(first, 2));
+    machine_puppet(first)->updates = PUPPET_TAKE;
+    bench_advance(bench, NS_PER_S);
+    assert_int_equal(machine_answer(first, 1)->kind, ANSWER_VALUE);
+    assert_int_equal(machine_answer(first, 2)->kind, ANSWER_VALUE);
+    assert_int_equal(lowest_level, LEVEL_SERVED_MIN);
+    bench_free(bench);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_outdated_group_rises_by_itself),
+        cmocka_unit_test(nothing_is_served_before_the_level_has_risen),
         cmocka_unit_test(without_the_rule_an_older_member_is_left_behind),
         cmocka_unit_test(the_check_finds_a_level_that_is_not_recorded),
         cmocka_unit_test(a_node_stops_at_a_level_that_it_does_not_speak),

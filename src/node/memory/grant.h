@@ -46,8 +46,7 @@ static inline uint64_t first_grant(const struct node *node)
 
 static inline bool grants(const struct member *member)
 {
-    return member->memory != NULL && member->role->votes && member->protocol->traits.one_log &&
-           member_level(member) >= LEVEL_BOUNDS;
+    return member->memory != NULL && member->role->votes && member->protocol->traits.one_log;
 }
 
 static inline bool is_wanting(const struct member *member)

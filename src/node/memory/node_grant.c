@@ -37,7 +37,7 @@ static uint64_t data_max_of(const struct member *member)
 {
     const struct node_grants *grants = grants_of(member->node);
     /* Such a group of keys only has its nodes look again (service/kv/kv_maxmemory.h), so it can follow CONFIG SET. */
-    if (member->admits && member->service->evicts != NULL && member_level(member) >= LEVEL_MAXMEMORY)
+    if (member->admits && member->service->evicts != NULL)
         return grants->maxmemory;
     return grants->has_service_limit ? grants->service_limit : member->spec->tuning.service_bytes_max;
 }
@@ -348,8 +348,8 @@ void member_grant_before_clients(struct member *member)
     lane->preface = preface;
     if (lane->building_count == 0)
         return;
+    state->next_number = lane->first_incomplete + lane->building_count;
     lane_overtake(member, lane);
-    state->next_number = lane->first_incomplete + 1;
 }
 
 bool member_lacks_first_grant(struct member *member)

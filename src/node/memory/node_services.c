@@ -70,8 +70,7 @@ uint64_t node_reserves(const struct node *node)
 
 static uint64_t history_of(const struct member *member)
 {
-    bool gives_way = member_reserve(member) > 0 && member_level(member) >= LEVEL_RESERVES;
-    return gives_way ? row_store_history_bytes(member->service_self) : 0;
+    return member_reserve(member) > 0 ? row_store_history_bytes(member->service_self) : 0;
 }
 
 uint64_t member_borrowed_bytes(const struct member *member)

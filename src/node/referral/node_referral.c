@@ -72,7 +72,7 @@ static void tell(struct node *node, struct peer *peer, struct span hashes, bool 
 {
     if (rule_is_off(&node->options->groups[0], SAFEGUARD_REFERRAL_TOLD))
         return;
-    if (peer->id != 0 && peer_is_node(peer) && peer->card.level >= LEVEL_REDIS_8 && node_can(node)->join_cluster &&
+    if (peer->id != 0 && peer_is_node(peer) && node_can(node)->join_cluster &&
         peer->out.size - peer->out_sent < UNSENT_MAX)
         node_talk_send(node, peer, NODE_REFERRAL, &referral_type, &(struct node_referral){to_replicas, hashes});
 }

@@ -195,8 +195,8 @@ static bool strands_guest(const struct member *member, uint32_t guest)
 void guest_hears_piece(struct node *node, const struct header *header, const struct remote_ask *ask)
 {
     struct member *member = replica_of(node, header->group);
-    if (member == NULL || !member->started || member_level(member) < LEVEL_SHARDS ||
-        member->adopting.phase != ADOPT_NONE || (ask->insists != 0 && strands_guest(member, header->sender))) {
+    if (member == NULL || !member->started || member_is_outdated(member) || member->adopting.phase != ADOPT_NONE ||
+        (ask->insists != 0 && strands_guest(member, header->sender))) {
         refuse(node, header->group, header->sender, ask->line, REFUSE_ABSENT);
         return;
     }

@@ -122,8 +122,7 @@ static void tell_notice(struct guest *guest, enum notice_kind kind)
 /* For a guest that has only the journal of a new group to go by. */
 static bool must_close_monitors(const struct guest *guest)
 {
-    return (guest->wants & ~guest_find(guest->member, GUEST_EXPECTED)->wants & WANTS_COMMANDS) != 0 &&
-           node_levels(guest->member->node).agreed >= LEVEL_ROUTE_RESULTS;
+    return (guest->wants & ~guest_find(guest->member, GUEST_EXPECTED)->wants & WANTS_COMMANDS) != 0;
 }
 
 void guest_open(struct guest *guest)

@@ -87,7 +87,7 @@ static void describe(struct remote *remote, struct node *node, const struct dire
     member->role = &remote_role;
     member->protocol = member->spec->protocol;
     member->service = member->spec->service;
-    member->sessions.level = LEVEL_SHARDS;
+    member->sessions.level = LEVEL_SERVED_MIN;
     member->bundle_flags = BUNDLE_OF_NODE;
     member->started = member->touched = true;
     member->queued.calls.heap = node->heap;
@@ -360,7 +360,6 @@ bool node_visit_group(struct node *node, uint32_t group)
     if (node_reach_group(node, group))
         return true;
     if (directory_is_sharded(&node->directory) || !may_be_remote(node, group) ||
-        member_level(node->members[0]) < LEVEL_SHARDS ||
         node_is_to_host(node, directory_find_number(&node->directory, group)))
         return false;
     struct remote *remote = remote_find(node, group);
@@ -442,8 +441,7 @@ static bool may_lose_seat(const struct member *replica)
     const struct roster *known = node_known_roster(replica->node, replica->spec->group);
     uint32_t self = replica->spec->self;
     return known != NULL && (!roster_has(known, self, SEAT_MEMBER) || roster_has(known, self, SEAT_LEAVES)) &&
-           node_reaches_remotely(replica->node, replica->spec->group) &&
-           (replica->spec->is_shard || member_level(replica) >= LEVEL_SHARDS);
+           node_reaches_remotely(replica->node, replica->spec->group);
 }
 
 /* A twin takes requests while its shard is reserved, since it is about to begin. If it is late it must give them up.

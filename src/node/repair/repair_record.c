@@ -46,8 +46,6 @@ static const char *hindrance(const struct node *node, const struct repair_wish *
         return "ERR this shard is in the middle of a split that copies it; only `lockstep recover` can end that";
     if (node_repair_keyspace(node) == NULL || !node_figures_are_whole(node))
         return "TRYAGAIN this node does not know the state of the cluster yet";
-    if (member_level(node->members[0]) < LEVEL_REPAIR)
-        return "ERR a repair needs level 11, and the cluster is at a lower one; `lockstep recover` works at any level";
     if (rule_is_off(&node->options->groups[0], REPAIR_RIVAL_UNNOTICED))
         return NULL;
     if (last->index != wish->after)

@@ -158,8 +158,8 @@ bool repair_renew_state(struct revival *revival, const struct repair_record *rec
     }
     if (!rules_include(rules_off, REPAIR_CALLS_RENUMBERED))
         skip_calls(member, &slots->directory, record->index);
-    if (member->sessions.level < LEVEL_REPAIR)
-        member->sessions.level = LEVEL_REPAIR;
+    if (member->sessions.level < LEVEL_SERVED_MIN)
+        member->sessions.level = LEVEL_SERVED_MIN;
     member_found_roster(member, &roster);
     return true;
 }

@@ -192,13 +192,9 @@ void scrub_save_begun(struct member *member);
 void scrub_saved(struct member *member);
 
 /* scrub_slices.c */
-/* Are there other members that should have the same state? And do they all know how to compare it? */
+/* Are there other members that should have the same state? */
 bool member_has_equals(const struct member *member);
-static inline bool member_is_comparable(const struct member *member)
-{
-    return member_has_equals(member) && member_level(member) >= LEVEL_SCRUB;
-}
-/* Proposes a command that changes nothing but the index, if the group knows such a one. */
+/* Proposes a command that changes nothing but the index. */
 void member_nudge(struct member *member);
 void scrub_drive_turn(struct node *node);
 void scrub_propose(struct member *member);

@@ -42,7 +42,7 @@ static bool is_left(const struct member *member)
 {
     const struct member_scrub *state = member_scrub_of(member);
     bool is_due = state->due_ns <= member->node->now_ns && !member_is_led(member);
-    return member_is_comparable(member) && (is_due || state->is_open || state->settled < state->mark_count);
+    return member_has_equals(member) && (is_due || state->is_open || state->settled < state->mark_count);
 }
 
 static uint64_t left_compared(const struct node *node)
@@ -75,7 +75,6 @@ struct scrub_status node_scrub_status(const struct node *node)
     for (uint32_t i = 0; i < node->member_count; i++) {
         status.groups_left += is_left(node->members[i]);
         status.asked_left |= is_left(node->members[i]) && member_owes_pass(node->members[i]);
-        status.groups_below_level += member_has_equals(node->members[i]) && !member_is_comparable(node->members[i]);
         status.groups_outvoted += member_scrub_of(node->members[i])->is_outvoted;
         status.groups_disputed += member_scrub_of(node->members[i])->is_disputed;
     }

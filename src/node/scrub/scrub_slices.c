@@ -48,8 +48,7 @@ static bool propose(struct member *member, struct span argument)
 void member_nudge(struct member *member)
 {
     const struct lane *updates = &member->lanes[0];
-    if (member->started && has_log(member) && member_level(member) >= LEVEL_SCRUB && member->orderer != 0 &&
-        updates->first_incomplete == updates->next_number)
+    if (member->started && has_log(member) && member->orderer != 0 && updates->first_incomplete == updates->next_number)
         (void)propose(member, span_string(""));
 }
 
@@ -58,7 +57,7 @@ void member_nudge(struct member *member)
 /* When this node should have the group compared; INT64_MAX: that is not up to it. */
 static int64_t drive_ns(const struct member *member)
 {
-    if (member == NULL || member->orderer != member->spec->self || !member_is_comparable(member))
+    if (member == NULL || member->orderer != member->spec->self || !member_has_equals(member))
         return INT64_MAX;
     return member_scrub_of(member)->is_open ? member->node->now_ns : member_scrub_of(member)->due_ns;
 }
@@ -207,7 +206,7 @@ bool scrub_execute(struct member *member, const struct delivery *delivery)
     bool is_stale = !delivery->asked_here && delivery->time_ns < member_time_ns(member) - STALE_S * NS_PER_S;
     if (is_stale)
         member_scrub_of(member)->is_open = false;
-    else if (member_is_comparable(member) && spec_member_place(member->spec, delivery->origin) >= 0 &&
+    else if (member_has_equals(member) && spec_member_place(member->spec, delivery->origin) >= 0 &&
              argument_next(&rest, &argument) && argument.size == ARGUMENT_SIZE)
         take_slice(member, delivery, argument);
     invariant(buffer_append(&member->reply, "+OK\r\n", 5), "an answer has room in the node's heap");

@@ -389,7 +389,7 @@ void scrub_receive(struct node *node, struct peer *from, const struct header *he
     const struct message_type *type = &messages[header->type - SCRUB_DIGEST];
     struct member *member = node_member_of(node, header->group);
     struct span proof;
-    if (member == NULL || !member->started || !member_is_comparable(member) ||
+    if (member == NULL || !member->started || !member_has_equals(member) ||
         !(member_seats(member, from->id) || (from->copies && group_can(member->spec)->serve_outsiders)))
         return;
     if (header->incarnation < from->incarnation)

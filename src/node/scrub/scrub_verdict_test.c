@@ -243,22 +243,6 @@ static void two_of_five_that_agree_with_each_other_are_both_refilled(void **stat
     assert_int_equal(machine_tally(at(2))->total + machine_tally(at(4))->total, 80);
 }
 
-/* An older build would take the command for one of the service's. */
-static void nothing_is_ordered_below_the_level(void **state)
-{
-    (void)state;
-    uint32_t leader = begin("raft", 3);
-    uint64_t index = at(leader)->node->members[0]->state_index;
-    for (uint32_t id = 1; id <= 3; id++) {
-        at(id)->options.holds_level = true;
-        at(id)->node->members[0]->sessions.level = LEVEL_SCRUB - 1;
-    }
-    assert_int_equal(scrub_all(), 0);
-    assert_int_equal(at(leader)->node->members[0]->state_index, index);
-    assert_int_equal(status(leader).groups_below_level, 1);
-    assert_int_equal(status(leader).counters.passes, 1);
-}
-
 static void a_member_whose_clock_is_an_hour_ahead_is_compared_too(void **state)
 {
     (void)state;
@@ -474,7 +458,6 @@ int main(void)
         cmocka_unit_test_teardown(the_marks_of_one_pass_are_kept_up_to_a_limit, end),
         cmocka_unit_test_teardown(two_of_three_that_differ_in_different_slices_both_stay, end),
         cmocka_unit_test_teardown(two_of_five_that_agree_with_each_other_are_both_refilled, end),
-        cmocka_unit_test_teardown(nothing_is_ordered_below_the_level, end),
         cmocka_unit_test_teardown(a_member_whose_clock_is_an_hour_ahead_is_compared_too, end),
         cmocka_unit_test_teardown(with_one_witness_a_sound_member_takes_itself_for_wrong, end),
         cmocka_unit_test_teardown(a_checkpoint_that_is_kept_brings_the_fault_back, end),

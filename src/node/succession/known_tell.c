@@ -328,7 +328,7 @@ int64_t node_tell_rosters(struct node *node)
     if (has_followers(node))
         again_ns += node->farthest_ns + node_late_ns(node);
     for (const struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++) {
-        if (!peer->connected || peer->card.level < LEVEL_OPERATED)
+        if (!peer->connected)
             continue;
         bool all = hears_all(node, peer);
         if (all && !peer_rosters_of(node, peer)->hears_all)

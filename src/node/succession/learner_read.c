@@ -84,9 +84,6 @@ bool member_asks_for_bound(struct member *member)
     if (node->first_from != FIRST_FROM_UNKNOWN || member != node->members[0] || !member_learns(member) ||
         !group_can(member->spec)->serve_outsiders)
         return false;
-    for (const struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++)
-        if (peer->connected && peer_is_node(peer) && peer->card.level < LEVEL_REPLICAS)
-            return false;
     if (rosters_of(node)->entered_index == 0 && member_repeats(member, &reads->bound_again_ns))
         send_question(member, &(struct read_ask){0}, false);
     return true;

@@ -21,11 +21,8 @@ static bool open_roster(const struct member *member, struct roster *out, char *w
     const char *name = member->spec->name;
     if (!member->has_stream)
         return refuse(why, "ERR group %s agrees by %s, whose members cannot change", name, member->protocol->name);
-    if (member->node->arriving) /* it knows neither the level nor the roster */
+    if (member->node->arriving) /* it does not know the roster */
         return refuse(why, "TRYAGAIN this node is still waiting for its cluster; ask another node, or try again");
-    if (member_level(member) < LEVEL_OPERATED)
-        return refuse(why, "ERR group %s is at level %u, and members change from level %u on; upgrade all nodes first",
-                      name, member_level(member), LEVEL_OPERATED);
     if (!node_roster(member->node, member->spec->group, out))
         return refuse(why, "ERR members change only in groups of at most %u", ROSTER_MEMBERS_MAX);
     return true;
@@ -36,7 +33,7 @@ static struct word plan_word(const struct member *member, const struct member_pl
 {
     struct word word = {.op = OP_PLAN};
     if (plan == NULL || plan->member_count == 0 || plan->k == PLAN_K_KEPT || member != member->node->members[0] ||
-        !group_can(member->spec)->serve_outsiders || member_level(member) < LEVEL_TOLERANCE)
+        !group_can(member->spec)->serve_outsiders)
         return word;
     word.number = plan->provisional ? K_OF_BALANCER : K_OF_OPERATOR;
     word.who = plan->k;
@@ -52,7 +49,7 @@ static bool say(struct member *member, const struct roster *roster, const struct
     word.bytes = roster_encode(roster, bytes);
     if (replica != NULL) {
         struct replica recorded = *replica;
-        recorded.shares = replica->site[0] != '\0' && replica->groups[0] == '\0' && member_level(member) >= LEVEL_STEPS;
+        recorded.shares = replica->site[0] != '\0' && replica->groups[0] == '\0';
         word.bytes.size += replica_encode(&recorded, bytes + word.bytes.size);
     }
     return member_say_anyway(member, &word, cookie) ||
@@ -66,15 +63,9 @@ static bool refuse_seats(char *why)
 
 static bool takes_followers(const struct member *member, char *why)
 {
-    if (!group_can(member->spec)->serve_outsiders)
-        return refuse(why,
-                      "ERR a cluster that runs %s has no replicas, and no learners that stay; make the node a member",
-                      member->protocol->name);
-    return member_level(member) >= LEVEL_SHARDS ||
-           refuse(why,
-                  "ERR the cluster is at level %u, and has replicas and learners that stay from level %u on; upgrade "
-                  "all nodes, and run `lockstep level raise` if one of them holds the level back",
-                  member_level(member), LEVEL_SHARDS);
+    return group_can(member->spec)->serve_outsiders ||
+           refuse(why, "ERR a cluster that runs %s has no replicas, and no learners that stay; make the node a member",
+                  member->protocol->name);
 }
 
 static bool new_nodes_follow(const struct node *node, const struct roster *cluster)

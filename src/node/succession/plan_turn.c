@@ -188,8 +188,7 @@ void node_tell_suspended(struct node *node, uint32_t group)
     if (roster == NULL || !roster_has(roster, node->options->id, SEAT_LEAVES))
         return;
     for (const struct seat *seat = roster->seats; seat < roster->seats + roster->seat_count; seat++) {
-        const struct peer *peer = node_peer_of(node, seat->node);
-        if ((seat->flags & SEAT_MEMBER) != 0 && peer != NULL && peer->card.level >= LEVEL_TOLERANCE)
+        if ((seat->flags & SEAT_MEMBER) != 0 && node_peer_of(node, seat->node) != NULL)
             succession_send(node, group, seat->node, SAY_SUSPENDED, &(struct say_suspended){roster->instance});
     }
 }

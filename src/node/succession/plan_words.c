@@ -192,7 +192,7 @@ static struct span untold_starts(const struct member *member, const struct roste
     for (const struct seat *seat = roster->seats; seat < roster->seats + roster->seat_count; seat++) {
         uint64_t start = start_heard_of(member->node, seat->node);
         bool stays = (seat->flags & SEAT_MEMBER) != 0 && (seat->flags & SEAT_PLANNED) != 0;
-        if (!stays || member_level(member) < LEVEL_SHARDS || start <= latest_start(&member->sessions, seat))
+        if (!stays || start <= latest_start(&member->sessions, seat))
             continue;
         store_u32(out + size, seat->node);
         store_u64(out + size + 4, start);

@@ -11,7 +11,7 @@
 
 #define REPLICAS_MARK UINT32_C(0x4c504552)
 enum { LIST_HEAD_SIZE = 8, REPLICA_HEAD_SIZE = 7 };
-enum { FLAG_PROMOTED = 1, FLAG_SHARES = 2 /* from LEVEL_STEPS on */ };
+enum { FLAG_PROMOTED = 1, FLAG_SHARES = 2 };
 
 /* ---- the list ---- */
 

@@ -188,8 +188,7 @@ void member_succession_turn(struct member *member)
         return;
     }
     member_instance_turn(member, known);
-    if (member != node->members[0] && member_level(member) >= LEVEL_REPLICAS &&
-        member_is_copied_by(member, member->spec->self))
+    if (member != node->members[0] && !member_is_outdated(member) && member_is_copied_by(member, member->spec->self))
         member->bundle_flags = roster_has(known, member->spec->self, SEAT_MEMBER) ? 0 : BUNDLE_OF_NODE;
     if (member->started && member_learns(member))
         member_learner_turn(member, known);

@@ -59,19 +59,6 @@ static void unless_it_loses_its_disk_again(void **state)
     assert_int_equal(begins_as(last), START_AMNESIAC);
 }
 
-/* Members of an older release would make another roster. */
-static void below_its_level_a_stop_names_no_start(void **state)
-{
-    (void)state;
-    uint32_t last = refill_and_miss_creation();
-    for (uint32_t id = 1; id < last; id++) {
-        bench_machine(bench, id)->options.holds_level = true;
-        node_member_of(node_at(id), group)->sessions.level = LEVEL_SHARDS - 1;
-    }
-    hand_over(last);
-    assert_int_equal(node_known_roster(node_at(2), group)->seats[last - 1].start, 0);
-}
-
 static void members_that_know_different_starts_stop_all_the_same(void **state)
 {
     (void)state;
@@ -90,7 +77,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(who_was_away_until_the_first_stop_has_forgotten_nothing, tear_down),
         cmocka_unit_test_teardown(unless_it_loses_its_disk_again, tear_down),
-        cmocka_unit_test_teardown(below_its_level_a_stop_names_no_start, tear_down),
     };
     const struct CMUnitTest disagreeing[] = {
         cmocka_unit_test_teardown(members_that_know_different_starts_stop_all_the_same, tear_down),

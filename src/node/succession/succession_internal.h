@@ -62,10 +62,10 @@ enum succession_message {
     FILL_OFFER,
     SAY_STOPPED,
     SAY_ROSTER,
-    FILL_FEED = 11, /* from here on they are for followers, so they need no proofs, and come with LEVEL_REPLICAS */
+    FILL_FEED = 11, /* from here on they are for followers, so they need no proofs */
     READ_ASK,
     READ_INDEX,
-    SAY_SUSPENDED, /* of a seat, from LEVEL_TOLERANCE on. It can only hasten its sender's LEAVE */
+    SAY_SUSPENDED, /* of a seat. It can only hasten its sender's LEAVE */
     SUCCESSION_MESSAGES_END
 };
 
@@ -135,7 +135,7 @@ uint64_t member_store_own(struct member *member, enum own_record type, struct sp
 struct fellow *member_fellow(struct member *member, uint32_t node);
 
 /* plan_words.c */
-/* The `number` of a PLAN, from LEVEL_TOLERANCE on: who has chosen its k. The operator's k is also in `who`. */
+/* The `number` of a PLAN: who has chosen its k. The operator's k is also in `who`. */
 enum k_origin { K_KEPT, K_OF_OPERATOR, K_OF_BALANCER };
 /* Returns its answer. */
 const char *member_plan_word(struct member *member, const struct word *word, uint64_t incarnation);

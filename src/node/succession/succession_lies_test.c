@@ -293,7 +293,7 @@ static void gossip_about_an_absent_node_is_not_believed(void **state)
     pass(100);
     const struct peer *absent = node_peer_of(node_at(2), 4);
     assert_false(absent->connected);
-    node_peer_of(node_at(LIAR), 4)->card.level = LEVEL_OLDEST;
+    node_peer_of(node_at(LIAR), 4)->card.level = LEVEL_NEWEST - 1;
     const uint8_t question[4] = {4}; /* the liar answers it, though nobody has asked */
     presence_receive(node_at(LIAR), node_peer_of(node_at(LIAR), 2), &(struct header){.type = PRESENCE_ASK},
                      span_of(question, sizeof question));

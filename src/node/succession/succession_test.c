@@ -140,7 +140,7 @@ static void no_other_stranger_without_an_identity_is_taken(void **state)
     struct greeting never_admitted = removed, of_another_cluster = removed, gateway = removed;
     never_admitted.node++;
     of_another_cluster.card.tag++;
-    gateway.card.birth_level = LEVEL_OLDEST;
+    gateway.card.birth_level = BIRTH_LEVEL_OF_GATEWAY;
     assert_true(node_takes_stranger(node_at(1), &removed));
     assert_false(node_takes_stranger(node_at(1), &never_admitted));
     assert_false(node_takes_stranger(node_at(1), &of_another_cluster));
@@ -185,11 +185,10 @@ static void who_has_lost_its_identity_executes_its_log_at_the_level_of_the_group
     assert_int_equal(node_digest(node_at(FOUNDERS), BENCH_GROUP), node_digest(node_at(1), BENCH_GROUP));
 }
 
-/* A group below LEVEL_REPLICAS would execute the admission of a replica as that of an ordinary node. */
 static void who_has_lost_its_disk_supposes_no_level(void **state)
 {
     (void)state;
-    found_and_hold_at(LEVEL_REPLICAS - 1);
+    found_and_hold_at(LEVEL_NEWEST - 1);
     machine_stop(bench_machine(bench, FOUNDERS));
     lose_files(FOUNDERS, "");
     start(FOUNDERS, false);
@@ -201,11 +200,10 @@ static void who_has_lost_its_disk_supposes_no_level(void **state)
     assert_false(node_admit_replica(node, &seat, &replica, COOKIE_OF_PLANS, why));
     assert_non_null(strstr(why, "TRYAGAIN"));
     assert_true(node_group_status(node, BENCH_GROUP, &status));
-    assert_int_equal(status.level, LEVEL_OLDEST);
+    assert_int_equal(status.level, LEVEL_SERVED_MIN);
     pass(2000);
     assert_true(node_group_status(node, BENCH_GROUP, &status));
-    assert_int_equal(status.level, LEVEL_REPLICAS - 1);
-    assert_false(node_admit_replica(node, &seat, &replica, COOKIE_OF_PLANS, why));
+    assert_int_equal(status.level, LEVEL_NEWEST - 1);
     assert_true(node_admit(node, &seat, COOKIE_OF_PLANS, why));
 }
 
@@ -245,13 +243,6 @@ static void a_gateway_keeps_its_number_and_the_answers_that_it_compares(void **s
     expect_refusal(node_admit(node, &(struct seat){.node = 5}, COOKIE_OF_PLANS, why), "the number of a gateway");
     expect_refusal(node_plan_check(node, &(struct member_plan){.group = BENCH_GROUP, MEMBERS(1, 2, 3)}, why),
                    "lower its --vote");
-}
-
-static void no_member_changes_below_the_level(void **state)
-{
-    (void)state;
-    found_and_hold_at(LEVEL_OPERATED - 1);
-    expect_refusal(node_plan_check(node_at(1), PLAN(MEMBERS(1, 2, 3)), why), "upgrade all nodes first");
 }
 
 static void a_learner_beyond_the_last_seat_is_refused(void **state)
@@ -320,7 +311,6 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_would_weaken_the_group_is_refused, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_number_that_is_taken_or_a_list_too_long_is_refused, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_gateway_keeps_its_number_and_the_answers_that_it_compares, set_up, tear_down),
-        cmocka_unit_test_teardown(no_member_changes_below_the_level, tear_down),
         cmocka_unit_test_setup_teardown(a_learner_beyond_the_last_seat_is_refused, set_up, tear_down),
         cmocka_unit_test_setup_teardown(one_member_makes_a_plan_only_where_none_lies, set_up, tear_down),
     };

@@ -51,8 +51,7 @@ static uint64_t stamp_now(const struct node *node)
 /* A gateway asks too, though only to learn how far away the members are. */
 static bool is_asked(const struct node *node, const struct peer *peer)
 {
-    return node_clock_is_told(node, peer) ||
-           (peer->id != 0 && peer_is_node(peer) && peer->connected && peer->card.level >= LEVEL_DISTANCE);
+    return node_clock_is_told(node, peer) || (peer->id != 0 && peer_is_node(peer) && peer->connected);
 }
 
 /* Its clock is compared in the turn that follows: who has slept does not know yet how late it is. */
@@ -138,8 +137,7 @@ static bool clock_of(const struct member *member, uint32_t place, int64_t *ahead
     const struct node *node = member->node;
     uint32_t id = member->spec->members[place];
     const struct peer *peer = id != node->options->id ? node_peer_of(node, id) : NULL;
-    *ahead_ns = peer != NULL && peer->card.level >= LEVEL_LIVES ? peer_clock_of(node, peer)->clock_ahead_ns
-                                                                : clocks_of(node)->clock_ahead_ns;
+    *ahead_ns = peer != NULL ? peer_clock_of(node, peer)->clock_ahead_ns : clocks_of(node)->clock_ahead_ns;
     return id == node->options->id || (peer != NULL && node_clock_is_told(node, peer));
 }
 
@@ -179,7 +177,7 @@ int64_t node_clock_error_ns(const struct node *node, uint32_t id)
     const struct peer *peer = id != node->options->id ? node_peer_of(node, id) : NULL;
     bool decided = agreed->reached_ns != INT64_MIN && agreed->behind_ns != INT64_MAX &&
                    agreed->behind_ns - agreed->reached_ns <= NS_PER_S;
-    if (id != node->options->id && (peer == NULL || !node_clock_is_told(node, peer) || peer->card.level < LEVEL_LIVES))
+    if (id != node->options->id && (peer == NULL || !node_clock_is_told(node, peer)))
         return 0;
     if (peer != NULL && (peer_clock_of(node, peer)->clock_new || peer_clock_of(node, peer)->clock_ahead_ns == 0))
         return 0; /* it has connected, and its clock has not been compared yet */

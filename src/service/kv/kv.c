@@ -322,10 +322,8 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
     kv->voice = out->voice;
     kv_foresee_step(kv);
     kv->shard.serves_read = delivery->read;
-    if (!delivery->read) {
+    if (!delivery->read)
         advance(kv, delivery);
-        kv->leaves_runs = delivery->level == 0 || delivery->level >= LEVEL_RUNS;
-    }
     prepare_answers(kv, delivery->level, out);
     if (!kv_plain_execute(kv, delivery, out->reply))
         execute_any(kv, delivery, out->reply);

@@ -39,7 +39,6 @@ void kv_checkpoint_begin(void *self)
     kv->checkpoint = (struct kv_checkpoint){
         .running = true,
         .typed = kv->typed,
-        .leaves_runs = kv->leaves_runs,
         .early.heap = kv->heap,
         .gone.heap = kv->heap,
         .index = kv->index,
@@ -92,7 +91,7 @@ uint64_t kv_unchanged_bytes(const void *self)
     const struct kv *kv = self;
     uint64_t bytes = 0;
     for (uint32_t db = 0; db < KV_ALL_DATABASES; db++) {
-        struct base_rows_bytes large = kv->leaves_runs ? base_rows_measure(kv, db) : (struct base_rows_bytes){0};
+        struct base_rows_bytes large = base_rows_measure(kv, db);
         bytes += changes_unchanged_bytes(&kv->databases[db]->changes, large.untouched) + large.untouched + large.left;
     }
     return bytes;
@@ -119,7 +118,7 @@ void kv_checkpoint_set_use(struct kv *kv, const struct spot *spot, uint32_t use)
         return;
     const struct changes *changes = &kv->databases[spot->db]->changes;
     if (checkpoint_tracks(kv, spot) && !changes_has(changes, changes_range_of(changes, spot->hash))) {
-        bool stays = kv->leaves_runs && base_rows_find(kv->databases[spot->db], spot->key).count > 0;
+        bool stays = base_rows_find(kv->databases[spot->db], spot->key).count > 0;
         kv_checkpoint_mark(kv, spot, stays ? 0 : kv_store_charge(kv, spot->entry));
     }
     struct items *uses = &kv->databases[spot->db]->uses;
@@ -185,7 +184,7 @@ static void begin_row(struct kv *kv, struct database *database, struct span key,
         return;
     if (checkpoint->is_base)
         checkpoint->in_base = base_rows_add(kv, database, key, row);
-    else if (checkpoint->is_increment && checkpoint->leaves_runs)
+    else if (checkpoint->is_increment)
         checkpoint->in_base = base_rows_find(database, key);
 }
 

@@ -131,30 +131,6 @@ static void test_only_the_changed_blocks_of_a_large_value_are_written(void **sta
     }
 }
 
-/* The builds of that level cannot read a run. */
-static void test_values_are_written_whole_below_the_level_of_runs(void **state)
-{
-    (void)state;
-    struct pair pair = pair_start(1);
-    pair.t->level = LEVEL_RUNS - 1;
-    run_each(pair.t, "RPUSH large %0100d", 0, 1000);
-    kv_test_base(pair.t, &pair.base);
-    kv_test_run(pair.t, "RPUSH large new");
-    const struct news left = {
-        .kind = NEWS_LEFT, .index = pair.t->kv->index, .time_ns = pair.t->now_ns, .level = pair.t->level};
-    kv_service.hear(pair.t->kv, &left, &(struct service_out){0});
-    assert_true(expect_same(&pair) > pair.base.size);
-    assert_int_equal(unchanged_percent(&pair), 0);
-
-    buffer_clear(&pair.bytes);
-    kv_service.checkpoint_begin_increment(pair.t->kv);
-    pair.t->level = LEVEL_RUNS;
-    kv_test_run(pair.t, "RPUSH large newer");
-    assert_true(kv_test_end_increment(pair.t, &pair.bytes, buffer_span(&pair.base)) > pair.base.size);
-    assert_true(expect_same(&pair) < pair.base.size / 20);
-    pair_free(&pair);
-}
-
 /* A value that is passed over takes many calls too, so that no command waits for all of it. */
 static void test_a_long_run_is_written_in_pieces(void **state)
 {
@@ -426,7 +402,6 @@ int main(void)
         cmocka_unit_test(test_keys_that_come_and_go_are_counted),
         cmocka_unit_test(test_large_values_changed_in_small_ways),
         cmocka_unit_test(test_only_the_changed_blocks_of_a_large_value_are_written),
-        cmocka_unit_test(test_values_are_written_whole_below_the_level_of_runs),
         cmocka_unit_test(test_a_long_run_is_written_in_pieces),
         cmocka_unit_test(test_a_base_keeps_no_old_versions_of_short_strings),
         cmocka_unit_test(test_databases_are_swapped_and_flushed),

@@ -464,7 +464,6 @@ void kv_restore_begin(void *self)
     kv->waiting = (struct kv_waiting){.due_ns = SERVICE_NO_TICK};
     kv->restore = (struct kv_restore){.running = true, .item.heap = kv->heap, .runs.heap = kv->heap};
     kv->restore.row = kv->restore.unfinished = (struct items){.pool = &kv->pool};
-    kv->leaves_runs = false;
     kv_gone_clear(kv);
     for (uint32_t db = 0; db < KV_ALL_DATABASES; db++) {
         kv->restore.failed |= !kv_database_flush(kv, db);

@@ -54,7 +54,7 @@ struct base_row {
 struct kv_checkpoint {
     bool running;
     bool begun, database_begun; /* the header has been written */
-    bool typed, leaves_runs;
+    bool typed;
     bool is_base, is_increment, range_begun;
     uint64_t index; /* entries of versions up to this belong to it */
     int64_t now_ns, busy_until_ns;
@@ -212,7 +212,6 @@ struct kv {
     uint64_t swapped[KV_ALL_DATABASES]; /* index of the last SWAPDB, which changed all its keys */
     uint32_t timed;                     /* a bit for each database that may have deadlines */
     bool typed;                         /* the group had agreed on LEVEL_TYPES at the last update */
-    bool leaves_runs;                   /* and on LEVEL_RUNS */
     uint32_t level;                     /* of the group at the present delivery; 0 stands for the newest */
     uint64_t index;                     /* of the last update */
     int64_t now_ns;                     /* its agreed time */
@@ -465,7 +464,7 @@ void kv_restore_close(struct kv *kv);
  *   record   = u8 1, u32 range in which the base is outdated; or u8 2, entry
  *   run      = u32 CHECKPOINT_RUN, u32 number of items, u64 rank of the first
  *
- * From LEVEL_RUNS on, a run may stand among an entry's items. It stands for so many items of the same key's value in
+ * A run may stand among an entry's items. It stands for so many items of the same key's value in
  * the base. An entry's runs ascend, and do not overlap.
  *
  * From LEVEL_WATCH_ABSENT on, the number of format 2 or 3 may have the bit CHECKPOINT_HAS_GONE. Then what is remembered

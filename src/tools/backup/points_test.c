@@ -88,7 +88,7 @@ static void rings(void *context, struct world *world, uint64_t number)
         next_split_ns += 3 * NS_PER_S;
     }
     if (directory->count > 1 && node_shard(node, directory->count - 1)->split.phase == SPLIT_DIVIDED)
-        (void)node_marker_ask(node, first.marker.round + 1, MARKER_HOLD_MS);
+        node_marker_ask(node, first.marker.round + 1, MARKER_HOLD_MS);
     /* A request wakes the node. The write has the nodes' own round come well before the split, and not during it. */
     const char *text = world_now_ns(world) == next_split_ns - NS_PER_S / 2 ? "SET a 1" : "PING";
     world_do(world, &(struct plan_item){.kind = PLAN_REQUEST, .node = 1, .text = span_string(text)});

@@ -59,13 +59,12 @@ static void offer(struct node *node, uint32_t group, struct buffer *reply)
 
 static void mark(struct front *front, uint64_t round, uint64_t hold_ms, struct buffer *reply)
 {
-    if (hold_ms == 0 || hold_ms > MARKER_HOLD_MS_MAX)
+    if (hold_ms == 0 || hold_ms > MARKER_HOLD_MS_MAX) {
         (void)reply_error(reply, "ERR a marker holds writes for 1 to 1000 milliseconds");
-    else if (!node_marker_ask(front->node, round, (uint32_t)hold_ms))
-        (void)reply_error(reply,
-                          "ERR markers need level 4; use this node's build of `lockstep backup`, which does without");
-    else
-        (void)reply_simple(reply, "OK");
+        return;
+    }
+    node_marker_ask(front->node, round, (uint32_t)hold_ms);
+    (void)reply_simple(reply, "OK");
     front->access.handed_in = true;
 }
 
