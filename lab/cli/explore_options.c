@@ -14,8 +14,7 @@
 
 enum { WORD_SIZE = 64, MEMORY_MB_DEFAULT = 4096 };
 
-static const struct plot *const plots[] = {&succession_plot, &transaction_plot, &lock_plot,
-                                           &split_plot,      &transfer_plot,    NULL};
+static const struct plot *const plots[] = {&succession_plot, &transaction_plot, &lock_plot, &transfer_plot, NULL};
 
 /* The rules that this explorer can do without, one a line or in a sentence. */
 static void print_rules(FILE *out, const struct protocol *protocol, const char *separator)
@@ -225,15 +224,14 @@ static void settle_plot(struct explore_options *all)
     if (all->needed != NULL && all->needed != plot)
         subcommand_refuse(&cli_explore, "--%s needs --%s", all->of_plot, all->needed->name);
     if (plot == NULL && all->of_plots != NULL)
-        subcommand_refuse(&cli_explore, "--%s needs --succession, --transaction, --lock, --split or --transfer",
-                          all->of_plots);
+        subcommand_refuse(&cli_explore, "--%s needs --succession, --transaction, --lock or --transfer", all->of_plots);
     if (plot != NULL && all->of_cores != NULL)
         subcommand_refuse(&cli_explore, "--%s does not go with --%s; bound that by --deviations", all->of_cores,
                           plot->name);
     if (plot != NULL && deviations_members(protocol) == 0)
         subcommand_refuse(&cli_explore, "--%s does not go with %s; take raft, paxos or pbft", plot->name,
                           protocol->name);
-    if ((plot == &split_plot || plot == &transfer_plot) && protocol->masks == MASKS_ARBITRARY)
+    if (plot == &transfer_plot && protocol->masks == MASKS_ARBITRARY)
         subcommand_refuse(&cli_explore, "--%s does not go with %s; take raft or paxos", plot->name, protocol->name);
     all->deviations.protocol = protocol;
     memcpy(all->deviations.settings, all->config.settings, sizeof all->config.settings);
@@ -306,12 +304,10 @@ static const struct option options[] = {
      .help = "like --succession, for one transaction over two groups"},
     {"lock", 0, OPTION_OWN, NULL, OPTION_AT(struct explore_options, deviations.plot), .take = take_plot,
      .help = "like --succession, for two clients that write under a lock"},
-    {"split", 0, OPTION_OWN, NULL, OPTION_AT(struct explore_options, deviations.plot), .take = take_plot,
-     .help = "like --succession, for the split of a shard below level 11, under raft or paxos"},
     {"transfer", 0, OPTION_OWN, NULL, OPTION_AT(struct explore_options, deviations.plot), .take = take_plot,
      .help = "like --succession, for keys that move to a new shard and back, under raft or paxos"},
     {"deviations", 0, OPTION_NUMBER, "N", OPTION_AT(struct explore_options, deviations.count), 0, DEVIATIONS_MAX,
-     .help = "the most faults that --succession, --transaction, --lock, --split or --transfer injects into one run, up to 4"},
+     .help = "the most faults that --succession, --transaction, --lock or --transfer injects into one run, up to 4"},
     {"kinds", 0, OPTION_OWN, "LIST", OPTION_AT(struct explore_options, deviations.kinds), .take = take_kinds,
      .help = "the kinds of those faults: lose, omit, hold, crash, cut, power, amnesia, death (default: all)"},
     {"reach", 0, OPTION_NUMBER, "N", OPTION_AT(struct explore_options, deviations.reach), 0, UINT32_MAX,

@@ -149,7 +149,7 @@ static bool takes_settings(const struct explore_config *config, char *why, size_
     if (config->protocol->settings == lease_settings && lease_length_ns(config->settings) != 0) {
         snprintf(why, why_size,
                  "leases depend on clocks, which only whole nodes have here; add --succession, --transaction, "
-                 "--lock, --split or --transfer");
+                 "--lock or --transfer");
         return false;
     }
     return config->settings[0] == '\0' || spec_check_settings(&spec, why, why_size) == 0;

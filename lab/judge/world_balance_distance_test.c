@@ -5,14 +5,16 @@
 #include "lab/world/world_distance.h"
 #include "lab/judge/shards_testing.h"
 #include "node/node_balance.h"
+#include "node/node_transfers.h"
 
 enum { NODES = 3, SHARDS = 7, TRANSFERS = 12 };
-static const int64_t REST_NS = 5 * NS_PER_S, PATIENCE_NS = 60 * NS_PER_S;
+static const int64_t REST_NS = 5 * NS_PER_S, PATIENCE_NS = 45 * NS_PER_S; /* for growth, and for the rest */
 static const uint64_t UNHEARD_COOKIE = (uint64_t)(NODE_DOORS_MAX - 1) << NODE_DOOR_SHIFT;
 
 static struct {
     uint64_t versions;  /* the sum over all rosters, */
     int64_t changed_ns; /* since then */
+    int64_t grown_ns;   /* when it had all shards; 0: not yet */
     int64_t act_ns;     /* when the operator acts next */
     uint32_t transfers; /* that it has asked for */
 } run;
@@ -27,12 +29,21 @@ static void spread(struct world *world)
     }
 }
 
-static void split_last_shard(struct process *process)
+/* Side by side, since a transfer between distant nodes takes seconds. */
+static void halve_shards(struct process *process)
 {
+    enum { WIDTH = SLOT_COUNT / SHARDS };
     const struct directory *directory = node_directory(process->node);
     char why[NODE_WHY_SIZE];
-    (void)node_shard_split(process->node, directory_slot_owner(directory, SLOT_COUNT - 1),
-                           directory->count * (SLOT_COUNT / SHARDS), UNHEARD_COOKIE, why);
+    if (directory->count == 0)
+        (void)node_transfer_split(process->node, 0, 0, UNHEARD_COOKIE, why);
+    for (uint32_t i = 0; i < directory->count; i++) {
+        const struct directory_group *group = &directory->groups[i];
+        uint32_t pieces = (group->shard.end_slot - group->shard.first_slot) / WIDTH;
+        if (pieces > 1)
+            (void)node_transfer_split(process->node, group->number, group->shard.first_slot + pieces / 2 * WIDTH,
+                                      UNHEARD_COOKIE, why);
+    }
     process_wake(process, process->world->now_ns);
     run.act_ns = process->world->now_ns + NS_PER_S / 2;
 }
@@ -65,13 +76,16 @@ static void attend(struct world *world)
     if (versions != run.versions || run.transfers < TRANSFERS)
         run.changed_ns = world->now_ns;
     run.versions = versions;
-    if (count < SHARDS && world->now_ns >= run.act_ns)
-        split_last_shard(world->processes);
+    bool grows = count < SHARDS || node_directory(node)->transfer_count > 0;
+    if (!grows && run.grown_ns == 0)
+        run.grown_ns = world->now_ns;
+    if (grows && world->now_ns >= run.act_ns)
+        halve_shards(world->processes);
     else if (run.transfers < TRANSFERS && world->now_ns >= run.act_ns)
         disturb_leaders(world->processes);
     if (world->now_ns > run.changed_ns + REST_NS)
         world_stop(world);
-    else if (world->now_ns > PATIENCE_NS)
+    else if (world->now_ns > run.grown_ns + PATIENCE_NS)
         world_fail(world, "SHAPE", "the balancer does not rest with %u shards", count);
 }
 
@@ -88,7 +102,7 @@ static struct world_result run_seed(unsigned long long seed)
     options.seed = seed;
     options.faults = 0;
     options.heal_at_ns = PLAN_FOREVER;
-    options.time_ns = 2 * PATIENCE_NS;
+    options.time_ns = 3 * PATIENCE_NS;
     options.service = &kv_groups_service;
     options.groups_max = 2 * SHARDS;
     options.node_count = NODES;

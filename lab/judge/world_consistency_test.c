@@ -24,7 +24,6 @@ struct variation {
 static struct {
     struct variation variation;
     int64_t amnesia_ns; /* 0: none, or no more */
-    bool transfers;     /* or else shards split as they do below LEVEL_TRANSFERS */
     bool converged;
 } run;
 
@@ -47,14 +46,9 @@ static void split_or_move(struct world *world, struct node *node)
     uint32_t slot = slot_of_key(span_string(key));
     const struct directory_group *owner = directory_find_number(directory, directory_slot_owner(directory, slot));
     char why[NODE_WHY_SIZE];
-    if (run.transfers && (owner == NULL || draw(4) > 0)) {
+    if (owner == NULL || draw(4) > 0) {
         reshape(node, &(struct reshaping){.shards_max = SHARDS_MAX - 2, .node_count = world->member_count, .key = key},
                 UNHEARD_COOKIE);
-    } else if (owner == NULL) {
-        (void)node_shard_split(node, 0, 0, UNHEARD_COOKIE, why);
-    } else if (!run.transfers && directory->count < SHARDS_MAX && draw(3) > 0) {
-        (void)node_shard_split(node, owner->number, slot - draw(slot - owner->shard.first_slot + 1) / 2, UNHEARD_COOKIE,
-                               why);
     } else if (world->member_count > COPIES) {
         struct member_plan plan = {.group = owner->number, .k = 1};
         for (uint32_t id = 1; id <= world->member_count; id++)
@@ -96,7 +90,7 @@ static void disturb(struct world *world, struct process *process)
 {
     if (run.variation.kind == REPLICA && draw(10) == 0)
         make_replica(world, process->node);
-    if (run.variation.kind == SHARDS && draw(run.transfers ? 10 : 40) == 0)
+    if (run.variation.kind == SHARDS && draw(10) == 0)
         split_or_move(world, process->node);
     if (draw(run.variation.lags ? 30 : 150) == 0)
         make_lag(world, process);
@@ -145,7 +139,6 @@ static void begin_run(struct variation variation, uint64_t seed)
 {
     memset(&run, 0, sizeof run);
     run.variation = variation;
-    run.transfers = seed % 7 != 1 && seed % 7 != 4;
     wanderers_begin((struct wanderers_plot){.line_count = SITE_LINES, .think_ms = variation.lags ? 60 : 300});
     if (variation.kind == SHARDS && !variation.lags && seed % 5 == 0)
         run.amnesia_ns = (int64_t)(1 + seed / 5 % 4) * NS_PER_S;

@@ -21,6 +21,7 @@
 #include "lab/judge/shards_testing.h"
 #include "node/node_balance.h"
 #include "node/node_links.h"
+#include "node/node_transfers.h"
 
 enum { COPIES = 3, SITES_WANTED = 9, HOSTED_SPARE = 60, SPLITS_MAX = 40, SEEDS_A_LARGE_CLUSTER = 10 };
 enum { LARGE_DISK_BYTES = 64 << 20 };
@@ -96,7 +97,7 @@ static bool admit_up_to(struct world *world, uint32_t count)
 static void split(struct process *process, uint32_t parent, uint32_t slot)
 {
     char why[NODE_WHY_SIZE];
-    (void)node_shard_split(process->node, parent, slot, UNHEARD_COOKIE, why);
+    (void)node_transfer_split(process->node, parent, slot, UNHEARD_COOKIE, why);
     process_wake(process, process->world->now_ns);
 }
 
@@ -149,10 +150,11 @@ static bool round_has_split(struct world *world)
     bool done = true;
     for (uint32_t i = 0; i < shard_count; i += run.stride) {
         uint32_t slot = border(i, shard_count), owner = directory_slot_owner(directory, slot);
-        if (owner != 0 && directory_find_number(directory, owner)->shard.first_slot == slot)
+        if (owner != 0 && directory_find_number(directory, owner)->shard.first_slot == slot &&
+            directory_transfer_of(directory, owner) == NULL)
             continue;
         done = false;
-        if (directory_reserved_heir(directory, owner) == NULL)
+        if (directory_transfer_of(directory, owner) == NULL)
             split(voter, owner, slot);
     }
     return done;

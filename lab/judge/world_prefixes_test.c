@@ -5,7 +5,7 @@
  *
  * `world_prefixes_test FIRST LAST` runs those seeds. */
 #include "lab/world/world_sites_testing.h"
-#include "node/node_shards.h"
+#include "node/node_transfers.h"
 #include "node/prefix/prefix_rules.h"
 #include "service/directory/directory_shards.h"
 #include "service/directory/kv_groups.h"
@@ -59,7 +59,7 @@ static void split(struct node *node)
     uint32_t slot = directory_is_sharded(directory) ? 1 + draw(SLOT_COUNT - 1) : 0;
     char why[NODE_WHY_SIZE];
     if (directory->shard_count < SHARDS_MAX)
-        (void)node_shard_split(node, directory_slot_owner(directory, slot), slot, UNHEARD_COOKIE, why);
+        (void)node_transfer_split(node, directory_slot_owner(directory, slot), slot, UNHEARD_COOKIE, why);
 }
 
 static bool has_listed_prefixes(const struct directory *listed, const void *shard)

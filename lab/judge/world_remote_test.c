@@ -24,7 +24,7 @@
 #include "lab/judge/judge_history.h"
 #include "node/node_links.h"
 #include "node/node_members.h"
-#include "node/node_shards.h"
+#include "node/node_transfers.h"
 #include "node/remote/remote_rules.h"
 #include "protocol/registry.h"
 #include "service/commands.h"
@@ -107,7 +107,7 @@ static void rings(void *context, struct world *world, uint64_t look)
             ask_large(node);
         run.remote_looks += !node_hosts(node, shard_at(node));
         if (!world_is_healed(world) && node_directory(node)->count == 0 && place == look % NODES)
-            (void)node_shard_split(node, 0, 0, COOKIE, why);
+            (void)node_transfer_split(node, 0, 0, COOKIE, why);
         if (!world_is_healed(world) && shard_at(node) != 0 && look % MOVE_LOOKS == 0)
             move_shard(node, look);
         process_wake(&world->processes[place], world_now_ns(world));
@@ -268,7 +268,7 @@ static void feed_rings(void *context, struct world *world, uint64_t tick)
                                                     .noticed = listens,
                                                     .notices_wanted = WANTS_MESSAGES});
         if (node != NULL && place == 0 && node_directory(node)->count == 0 && tick % 20 == 0)
-            (void)node_shard_split(node, 0, 0, COOKIE, why);
+            (void)node_transfer_split(node, 0, 0, COOKIE, why);
         flows = flows && node != NULL && shard_at(node) != 0 && node_notices_flow(node);
         if (node != NULL)
             process_wake(&world->processes[place], world_now_ns(world));
@@ -384,7 +384,7 @@ static bool has_grown(struct world *world)
             return false;
     }
     if (node_directory(founder)->count == 0)
-        (void)node_shard_split(founder, 0, 0, COOKIE, why);
+        (void)node_transfer_split(founder, 0, 0, COOKIE, why);
     cut.shard = shard_at(founder);
     if (cut.shard == 0)
         return false;

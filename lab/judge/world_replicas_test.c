@@ -15,6 +15,7 @@
 #include "lab/world/sites/copies.h"
 #include "lab/judge/shards_testing.h"
 #include "node/memory/memory_rules.h"
+#include "node/node_transfers.h"
 #include "node/succession/succession_rules.h"
 
 enum { FOUNDERS = 3, VOTERS = 4 /* one of them is spare */, STORM_NODES = 9, SHARDS_MAX = 6, COST_WRITES = 300 };
@@ -79,8 +80,8 @@ static bool all_have_joined(struct world *world)
 static void split(struct process *process, uint32_t slot)
 {
     char why[NODE_WHY_SIZE];
-    (void)node_shard_split(process->node, directory_slot_owner(node_directory(process->node), slot), slot,
-                           UNHEARD_COOKIE, why);
+    (void)node_transfer_split(process->node, directory_slot_owner(node_directory(process->node), slot), slot,
+                              UNHEARD_COOKIE, why);
 }
 
 static bool has_its_groups(struct world *world)
@@ -89,8 +90,8 @@ static bool has_its_groups(struct world *world)
     const struct directory *directory = node_directory(voter->node);
     struct line *line = sites.list[0].lines;
     if (run.is_calm || directory->count == 2)
-        return directory->count == 0 || directory->groups[1].shard.standing != SHARD_RESERVED;
-    if (run.sharded && (directory->count == 0 || directory->groups[0].shard.standing == SHARD_LISTED))
+        return directory->transfer_count == 0;
+    if (run.sharded && directory->transfer_count == 0)
         split(voter, directory->count * SLOT_COUNT / 2);
     if (!run.sharded && (line_connects(line) || line_is_open(line)))
         line_say(line, "GROUP.CREATE g%u PROTOCOL %s PREFIX {%c}\n", directory->count,

@@ -1,4 +1,4 @@
-/* Shards that split as they do below LEVEL_TRANSFERS, and move, under all faults. The clients' keys have three
+/* Shards that split by a copy, and move, under all faults. The clients' keys have three
  * hash tags. Most splits give one of those slots to the heir, so the keys change their shard again and again.
  * What must hold is listed in shards_testing.h.
  *
@@ -7,19 +7,18 @@
 #include "lab/judge/shard_runs_testing.h"
 #include "node/shard/shard_rules.h"
 #include "service/kv/shard/kv_shard_rules.h"
+#include "testing/copy_split_testing.h"
 
 static void split(struct world *world, struct node *node)
 {
     const struct directory *directory = node_directory(node);
     uint32_t slot = slot_of_key(key_name(draw(GROUPS)));
     const struct directory_group *parent = directory_find_number(directory, directory_slot_owner(directory, slot));
-    char why[NODE_WHY_SIZE];
     (void)world;
     if (parent == NULL)
-        (void)node_shard_split(node, 0, 0, UNHEARD_COOKIE, why);
+        (void)copy_split(node, 0, 0, UNHEARD_COOKIE);
     else if (directory->count < SHARDS_MAX)
-        (void)node_shard_split(node, parent->number, slot - draw(slot - parent->shard.first_slot + 1) / 2,
-                               UNHEARD_COOKIE, why);
+        (void)copy_split(node, parent->number, slot - draw(slot - parent->shard.first_slot + 1) / 2, UNHEARD_COOKIE);
 }
 
 /* Has the node a parent that is divided, and whose heir may still need it? */

@@ -12,6 +12,7 @@
 #include "lab/world/world_moments.h"
 #include "service/kv/transfer/transfer_rules.h"
 #include "service/kv/tx/tx_ablation.h"
+#include "testing/copy_split_testing.h"
 
 enum { NUMBERS_OF_GROUPS = 256, CARGO_ONE_IN = 60 };
 
@@ -70,15 +71,14 @@ static struct {
 
 /* ---- the operator ---- */
 
-/* Some clusters get their first shards as they would below LEVEL_TRANSFERS. */
+/* Some clusters get their first shards by copies. The nodes must end those that are still under way afterwards. */
 static void change(struct world *world, struct node *node)
 {
     uint32_t slot = slot_of_key(key_name(draw(GROUPS))), owner = directory_slot_owner(node_directory(node), slot);
-    char why[NODE_WHY_SIZE];
     course.reshaping.node_count = draw(2) == 0 ? world->member_count : 0;
     course.reshaping.merges = world->now_ns >= course.merges_from_ns;
     if (world->now_ns < course.twins_until_ns)
-        (void)node_shard_split(node, owner, owner != 0 ? slot : 0, UNHEARD_COOKIE, why);
+        (void)copy_split(node, owner, owner != 0 ? slot : 0, UNHEARD_COOKIE);
     else
         reshape(node, &course.reshaping, UNHEARD_COOKIE);
 }
@@ -217,6 +217,7 @@ static void follow(struct world *world)
         world_do(world, &(struct plan_item){
                             .kind = PLAN_CLOCK_STEP, .at_ns = world->now_ns, .node = id, .amount = id * NS_PER_S});
     course.world = world;
+    copy_splits_go_on = world->now_ns < course.twins_until_ns;
     world_hear_moments(world, &(struct world_moments){NULL, node_rests, message_leaves});
     if (directory != NULL && directory->version > course.version)
         follow_directory(directory);

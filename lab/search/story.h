@@ -51,7 +51,7 @@ struct plot {
     void (*acts)(struct story *story); /* but in this, which follows at once if the answer was a value */
 };
 
-extern const struct plot succession_plot, transaction_plot, lock_plot, split_plot, transfer_plot;
+extern const struct plot succession_plot, transaction_plot, lock_plot, transfer_plot;
 
 /* Makes a world tell it. The story has what stands before its `world`, and is borrowed for the run. */
 void story_options(struct story *story, struct world_options *out);

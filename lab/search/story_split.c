@@ -1,6 +1,6 @@
 /* A shard with two counters is split between them, while a client at node 2 increments the one that goes to the heir.
- * The shard was itself split from `default` before. One plot splits as below LEVEL_TRANSFERS. The other splits by a
- * transfer, and then merges the two shards by a second one. What docs/operating/shards.md promises:
+ * The shard was itself split from `default` before. A second transfer then merges the two shards. What
+ * docs/operating/shards.md promises:
  *
  *     COUNT     each increment that is answered counts once, and none counts twice
  *     ENDS      each change ends by itself, each shard is left with its own keys alone, and an emptied one is dropped
@@ -10,15 +10,14 @@
 #include "lab/search/story.h"
 #include "node/node_transfers.h"
 #include "service/directory/kv_groups.h"
-#include "service/kv/shard/kv_shard_rules.h"
 #include "service/kv/transfer/transfer_rules.h"
 
 /* The key "a" has slot 15495, and "b" has slot 3300. */
-enum { PARENT = 1, HEIR = 2, HEIR_SLOT = 8192, BEGIN_MS = 400, WRITER = 2, OPERATOR = 3, INCREMENTS = 4 };
+enum { PARENT = 1, HEIR = 2, HEIR_SLOT = 8192, BEGIN_MS = 400, WRITER = 2, OPERATOR = 3 };
 enum { AGAIN_MS = 2000, INCREMENTS_A_TRANSFER = 5 };
 /* Each change takes a number from the directory, and a new shard has that of its change. */
 enum { MERGE = 3 };
-enum { RULE_OWNER = 1, RULE_CHANGES, RULE_CLOSED };
+enum { RULE_CHANGES = 1, RULE_CLOSED };
 
 struct split_story {
     struct story story;
@@ -29,11 +28,6 @@ struct split_story {
     uint32_t change;    /* the latest that the operator has asked for, */
     uint64_t change_ms; /* and when */
 };
-
-static bool transfers(const struct story *story)
-{
-    return story->plot == &transfer_plot;
-}
 
 static const struct directory *directory_at(const struct story *story, uint32_t id)
 {
@@ -116,10 +110,7 @@ static void ask_for(struct split_story *self, uint32_t change, uint64_t ms)
         return;
     self->change = change;
     self->change_ms = ms;
-    if (transfers(story))
-        (void)node_transfer_begin(node, &requests[change], unheard, why);
-    else
-        (void)node_shard_split(node, requests[change].giver, requests[change].first_slot, unheard, why);
+    (void)node_transfer_begin(node, &requests[change], unheard, why);
 }
 
 static const char *stage(struct split_story *self, uint64_t ms)
@@ -129,8 +120,7 @@ static const char *stage(struct split_story *self, uint64_t ms)
         ask_for(self, PARENT, ms);
     if (!self->filled && is_settled(story, PARENT, 0)) {
         self->filled = true;
-        self->counted = self->asked = 1;
-        self->allowed = transfers(story) ? 1 : INCREMENTS;
+        self->counted = self->asked = self->allowed = 1;
         story_ask(story, 1, "MSET a 1 b 1");
     }
     if (story->asking == 0 && is_settled(story, PARENT, 2))
@@ -157,12 +147,11 @@ static const char *look(struct story *story, uint64_t ms)
         return "PROGRESS a request is not answered";
     if (self->change != MERGE && (!is_settled(story, PARENT, 1) || !is_settled(story, HEIR, 1)))
         return "ENDS the split does not end, or a member stays behind";
-    if (transfers(story))
-        ask_for(self, MERGE, ms);
-    if (transfers(story) && !is_settled(story, PARENT, 2))
+    ask_for(self, MERGE, ms);
+    if (!is_settled(story, PARENT, 2))
         return "ENDS the merge does not end, or a member stays behind";
     story->part = STORY_AFTER;
-    if (transfers(story) && is_heir_listed(story))
+    if (is_heir_listed(story))
         return "ENDS the emptied shard is not dropped";
     return story_serves_all(story, 1, "INCRBY a 0") ? NULL : "PROGRESS a node does not serve the heir's key";
 }
@@ -170,29 +159,19 @@ static const char *look(struct story *story, uint64_t ms)
 static void equip(const struct story *story, struct world_options *options)
 {
     static const char *const names[] = {
-        [RULE_OWNER] = SHARD_OWNER_UNCHECKED, [RULE_CHANGES] = TRANSFER_CHANGES_LOST, [RULE_CLOSED] = TRANSFER_NOT_CLOSED};
+        [RULE_CHANGES] = TRANSFER_CHANGES_LOST, [RULE_CLOSED] = TRANSFER_NOT_CLOSED};
     options->service = &kv_groups_service;
     options->groups_max = HEIR;
     options->rules_off[0] = names[story->rule];
 }
 
-static const struct plot_rule rules[] = {{"owner-not-checked", RULE_OWNER}, {0}};
-static const struct plot_rule transfer_rules[] = {
+static const struct plot_rule rules[] = {
     {"changes-not-sent", RULE_CHANGES}, {"slice-not-closed", RULE_CLOSED}, {0}};
-
-const struct plot split_plot = {.name = "split",
-                                .about = "a shard is split while node 2 writes a key of its heir",
-                                .size = sizeof(struct split_story),
-                                .rules = rules,
-                                .look = look,
-                                .equip = equip,
-                                .answered = answered,
-                                .acts = acts};
 
 const struct plot transfer_plot = {.name = "transfer",
                                    .about = "a key moves to a new shard and back while node 2 writes it",
                                    .size = sizeof(struct split_story),
-                                   .rules = transfer_rules,
+                                   .rules = rules,
                                    .look = look,
                                    .equip = equip,
                                    .rests = rests,

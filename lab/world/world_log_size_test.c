@@ -7,8 +7,8 @@
 #include "lab/world/world_disk_file.h"
 #include "node/kernel/node_state.h"
 #include "node/node_rules.h"
-#include "node/node_shards.h"
 #include "service/directory/kv_groups.h"
+#include "testing/copy_split_testing.h"
 
 enum {
     VALUE_BYTES = 18000, /* those of all clients together fit into one segment */
@@ -43,7 +43,7 @@ struct trial {
     bool is_patient;   /* writes may take twice as long */
     bool is_full;      /* the data fills the nodes' memory, and is overwritten */
     bool splits;       /* the first group is split while the clients write */
-    int64_t copies_ms; /* at this time it is split as at level 10 instead, by a copy; 0: never */
+    int64_t copies_ms; /* at this time it is split by a copy instead; 0: never */
 };
 
 static struct {
@@ -115,8 +115,7 @@ static void serve(struct world *world, struct line *line)
         line_say(line, "SHARD.SPLIT default\n");
         run.has_split = true;
     } else if (run.trial.copies_ms != 0 && !run.has_split && world->now_ns > run.trial.copies_ms * NS_PER_MS) {
-        char why[NODE_WHY_SIZE];
-        run.has_split = node_shard_split(line->site->process->node, 0, 0, NODE_COOKIE_OWN, why);
+        run.has_split = copy_split(line->site->process->node, 0, 0, NODE_COOKIE_OWN);
         write_value(world, line);
     } else {
         write_value(world, line);

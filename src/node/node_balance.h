@@ -26,8 +26,8 @@ struct node_figures {
     uint32_t node, health; /* enum placement_health */
     uint64_t machine, capacity_bytes, used_bytes;
     char zone[ZONE_SIZE];
-    /* These are as in placement_node. The disk is known from level 11 on, and its room is a power of two. */
-    uint64_t split_capacity_bytes, surplus_bytes, disk_room_bytes;
+    /* These are as in placement_node. The room on the disk is a power of two. */
+    uint64_t split_capacity_bytes, disk_room_bytes;
     bool disk_is_full;
 };
 

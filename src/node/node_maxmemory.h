@@ -53,8 +53,6 @@ bool node_data_has_shrunk(const struct node *node, uint32_t group);
 
 /* For a twin that this node hosts (memory/node_twins.c). May it go on with what its parent has executed? */
 bool node_twin_has_room(const struct node *node, uint32_t heir);
-/* Will it have room whatever the parent executes within its present grant? */
-bool node_twin_can_follow(const struct node *node, uint32_t heir);
 /* May it take the heir's next command from other nodes? If `checkpoint_bytes` is not 0, a checkpoint of that size. */
 bool node_twin_can_receive(const struct node *node, uint32_t heir, uint64_t checkpoint_bytes);
 /* Would a checkpoint of that size stop the node now, but not once other groups have dropped each other's keys? */

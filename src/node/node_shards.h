@@ -1,19 +1,10 @@
-/* Shards, for fronts and hosts. How a split is done: shard/shard_internal.h. */
+/* Shards, for fronts and hosts. They are made and changed by transfers (node_transfers.h). */
 #ifndef LOCKSTEP_NODE_NODE_SHARDS_H
 #define LOCKSTEP_NODE_NODE_SHARDS_H
 
 #include "node/node_members.h"
 #include "service/directory/directory_shards.h"
 #include "service/kv/shard/kv_shard_state.h"
-
-/* Begins a split that gives the slots of `parent` from `first_slot` on to a new shard with the same members. The first
- * split is that of `default`, from slot 0. Any node may ask.
- *
- * Returns false and an error's text, or hands in a command whose answer comes under `cookie`: the new shard's name, or
- * an error. From then on the cluster goes on by itself, through any crash, until the directory has the new shard as
- * SHARD_LISTED, or no longer has it because the split was cancelled. */
-bool node_shard_split(struct node *node, uint32_t parent, uint32_t first_slot, uint64_t cookie,
-                      char why[NODE_WHY_SIZE]);
 
 /* NULL, or why this node cannot ask for any change of shards. */
 const char *node_shard_hindrance(const struct node *node);

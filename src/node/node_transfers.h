@@ -15,14 +15,15 @@ struct transfer_request {
     uint32_t slice_bytes; /* for the laboratory; 0: the usual */
 };
 
-/* Has the cluster reached the level from which keys move by transfers? */
-bool node_has_transfers(const struct node *node);
-
 /* Any node may ask. Returns false and an error's text, or hands in a command whose answer comes under `cookie`: the
  * receiver's name, or an error. From then on the cluster goes on by itself, through any crash, until the directory no
  * longer lists the transfer. It ends early, with the slots that have moved, if it has made no progress for half a
  * minute, or for ten seconds if there is no room for a large slot. */
 bool node_transfer_begin(struct node *node, const struct transfer_request *request, uint64_t cookie,
+                         char why[NODE_WHY_SIZE]);
+/* The same for the transfer that gives the slots of `giver` from `first_slot` on to a new shard with the same members.
+ * Only `default` may give all its slots. */
+bool node_transfer_split(struct node *node, uint32_t giver, uint32_t first_slot, uint64_t cookie,
                          char why[NODE_WHY_SIZE]);
 /* Asks a transfer to end at the edge that it has reached. False: there is no room for the request now. */
 bool node_transfer_stop(struct node *node, uint32_t number, uint64_t cookie);

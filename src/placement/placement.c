@@ -15,7 +15,6 @@ enum {
 struct placement_goals placement_usual_goals(void)
 {
     return (struct placement_goals){.automatic = true,
-                                    .transfers = true,
                                     .copies = 3,
                                     .moves_max = 4,
                                     .groups_max = 1000,
@@ -65,21 +64,6 @@ static void enter_move(struct work *work, const struct placement_group *group, c
         work->quick_left = minus_one(work->quick_left);
 }
 
-/* Each member holds a second copy during a split. It is gone afterwards, so it does not make the node count as full. */
-static void enter_split(struct work *work, const struct placement_group *group)
-{
-    for (uint32_t i = 0; i < group->members.count; i++) {
-        account_of(work, group->members.nodes[i])->arriving_bytes += group->bytes;
-        account_of(work, group->members.nodes[i])->leaving_bytes += group->bytes;
-    }
-    if (is_quick(group->bytes))
-        work->quick_left = minus_one(work->quick_left);
-    else
-        work->moves_left = minus_one(work->moves_left);
-    work->groups_left = minus_one(work->groups_left);
-    work->unsettled = true;
-}
-
 void work_take(struct work *work, const struct placement_group *group, struct placement_step step)
 {
     struct standing *standing = standing_of(work, group);
@@ -88,8 +72,6 @@ void work_take(struct work *work, const struct placement_group *group, struct pl
     standing->taken = standing->stepped = true;
     if (step.action == PLACEMENT_TRANSFER)
         transfer_enter_step(work, group, &step);
-    if (step.action == PLACEMENT_SPLIT)
-        enter_split(work, group);
     if (step.action != PLACEMENT_MOVE && step.action != PLACEMENT_LEAD)
         return;
     enter_move(work, group, &step.members);
@@ -98,10 +80,9 @@ void work_take(struct work *work, const struct placement_group *group, struct pl
 }
 
 /* It is about to be dropped. */
-static bool is_emptied(const struct work *work, const struct placement_group *group)
+static bool is_emptied(const struct placement_group *group)
 {
-    return work->goals->transfers && group->kind == PLACEMENT_SHARD && placement_slots(group) == 0 &&
-           group->transfer.number == 0;
+    return group->kind == PLACEMENT_SHARD && placement_slots(group) == 0 && group->transfer.number == 0;
 }
 
 static void weigh(struct work *work)
@@ -118,7 +99,7 @@ static void weigh(struct work *work)
     for (uint32_t i = 0; i < cluster->group_count && count > 0; i++) {
         const struct placement_group *group = &cluster->groups[i];
         /* Every node has a copy of `default`, and its leader has little to do. */
-        if (group->kind == PLACEMENT_VOTERS || is_emptied(work, group))
+        if (group->kind == PLACEMENT_VOTERS || is_emptied(group))
             continue;
         uint64_t leading = WEIGHT_UNIT + group->load * WEIGHT_UNIT / (work->total_load / count + FLOOR_LOAD);
         work->standings[i].leading = (int64_t)leading;
@@ -140,12 +121,10 @@ static void enter_group(struct work *work, const struct placement_group *group)
         account_of(work, group->leader)->leading += standing->leading;
     if (group->planned.count > 0)
         enter_move(work, group, &group->planned);
-    if (group->splitting)
-        enter_split(work, group);
     for (uint32_t i = 0; i < group->members.count && group->sheds; i++)
         account_of(work, group->members.nodes[i])->leaving_bytes += group->bytes;
-    work->unsettled |= group->sheds;
-    standing->taken = group->planned.count > 0 || group->splitting || group->leader == 0 || is_emptied(work, group);
+    work->unsettled |= group->sheds || group->splitting;
+    standing->taken = group->planned.count > 0 || group->splitting || group->leader == 0 || is_emptied(group);
 }
 
 /* A node that has been silent since the others started has named no machine. It counts as one of its own, or else the
@@ -243,17 +222,6 @@ static void leave_alone_if_transferring(struct work *work, const struct placemen
     standing_of(work, group)->taken = group->transfer.number != 0;
 }
 
-static void fulfil_requests_for_slots(struct work *work)
-{
-    if (!work->goals->transfers) {
-        for_free_groups(work, split_as_requested);
-        return;
-    }
-    transfer_prefix(work);
-    for_free_groups(work, transfer_as_requested);
-    merge_as_requested(work);
-}
-
 int placement_next(const struct placement_cluster *cluster, struct heap *heap, struct placement_step *steps)
 {
     struct work work;
@@ -268,7 +236,9 @@ int placement_next(const struct placement_cluster *cluster, struct heap *heap, s
     for_free_groups(&work, members_rescue);
     for_free_groups(&work, members_restore);
     for_free_groups(&work, leave_alone_if_transferring);
-    fulfil_requests_for_slots(&work);
+    transfer_prefix(&work);
+    for_free_groups(&work, transfer_as_requested);
+    merge_as_requested(&work);
     for_free_groups(&work, replace_unfit_leader);
     if (applies_all_rules(&work)) {
         for_free_groups(&work, members_shape);
@@ -278,7 +248,7 @@ int placement_next(const struct placement_cluster *cluster, struct heap *heap, s
             spread_copies(&work);
             spread_leaders(&work);
         }
-        if (!work.unsettled && cluster->goals.transfers)
+        if (!work.unsettled)
             merge_if_small(&work);
     }
     for (uint32_t i = 0; i < cluster->group_count; i++)

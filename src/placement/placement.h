@@ -75,8 +75,7 @@ struct placement_node {
     uint64_t zone;                       /* equal numbers mean the same zone */
     uint64_t machine;                    /* the same; 0: not known */
     uint64_t capacity_bytes, used_bytes; /* for data; a capacity of 0 means no limit */
-    /* For data together with the second copies of splits; 0: the same as for data. And what such copies take now. */
-    uint64_t split_capacity_bytes, surplus_bytes;
+    uint64_t split_capacity_bytes;       /* the same whatever maxmemory says, with what the node lends for a split */
 };
 
 enum placement_kind {
@@ -114,7 +113,7 @@ struct placement_group {
     bool scatters;      /* those keys are to return to the ordinary shards */
     bool calm;          /* for long it has had no transfer, and no more than placement_quiet_load */
     bool held_back;     /* a transfer of it has lately ended early, so it neither splits nor merges by itself */
-    bool splitting;     /* without a transfer */
+    bool splitting;     /* by a copy, which was under way in the data that the cluster started from */
     bool sheds;         /* it has just given slots away, and its bytes and load still include theirs */
     bool fresh;         /* its leader is so new that it should stay for now */
     bool pinned;        /* the operator has placed it, so it is not moved for the sake of evenness */
@@ -163,19 +162,18 @@ static inline void placement_cut(struct placement_cuts *cuts, uint32_t slot)
 }
 
 struct placement_goals {
-    bool automatic;       /* false: only rules 1 and 2 apply */
-    bool thorough;        /* all rules apply, and rule 6 also evens out small differences */
-    bool one_threshold;   /* for the laboratory: rules 5 and 6 have no margins */
-    bool transfers;       /* false: nothing merges, and a shard splits by a second copy on each of its members */
-    bool gathers;         /* a prefix that has no shard yet is to get one */
-    bool halted;          /* the first split was given up, so `default` keeps the slots that it has */
-    uint32_t shards_min;  /* rule 7 leaves so many ordinary shards; 0: it merges none */
-    uint32_t copies;      /* of each shard */
-    uint32_t asked_k;     /* the failures that `default` is to survive */
-    uint32_t moves_max;   /* steps that copy data at the same time */
-    uint32_t groups_max;  /* beside `default` */
-    uint64_t split_bytes; /* 0: no shard splits because of its size */
-    uint64_t split_load;  /* 0: none splits because of its load */
+    bool automatic;                    /* false: only rules 1 and 2 apply */
+    bool thorough;                     /* all rules apply, and rule 6 also evens out small differences */
+    bool one_threshold;                /* for the laboratory: rules 5 and 6 have no margins */
+    bool gathers;                      /* a prefix that has no shard yet is to get one */
+    bool halted;                       /* the first split was given up, so `default` keeps the slots that it has */
+    uint32_t shards_min;               /* rule 7 leaves so many ordinary shards; 0: it merges none */
+    uint32_t copies;                   /* of each shard */
+    uint32_t asked_k;                  /* the failures that `default` is to survive */
+    uint32_t moves_max;                /* steps that copy data at the same time */
+    uint32_t groups_max;               /* beside `default` */
+    uint64_t split_bytes;              /* 0: no shard splits because of its size */
+    uint64_t split_load;               /* 0: none splits because of its load */
     struct placement_cuts cuts, joins; /* where an ordinary shard is to begin, and where none is to */
 };
 
@@ -198,7 +196,6 @@ struct placement_group *placement_group_of(const struct placement_cluster *clust
 /* ---- steps ---- */
 
 enum placement_action {
-    PLACEMENT_SPLIT,    /* at `slot`, without a transfer */
     PLACEMENT_TRANSFER, /* the slots from `slot` up to `end_slot`, to `receiver` or else to a new shard on `members` */
     PLACEMENT_STOP,     /* the transfer in which it gives */
     PLACEMENT_MOVE,     /* to `members`, led by `leader` */

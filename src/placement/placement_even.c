@@ -112,8 +112,7 @@ static void split_onto_others(struct work *work, const struct account *from)
         if (at->bytes > (largest != NULL ? largest->bytes : capacity / FILLING_PARTS) && may_leave(work, at, from) &&
             split_is_possible(work, at))
             largest = at;
-    if (largest == NULL || !work->goals->transfers || work->goals->split_bytes == 0 ||
-        capacity < from->node->used_bytes / 2)
+    if (largest == NULL || work->goals->split_bytes == 0 || capacity < from->node->used_bytes / 2)
         return;
     for (uint32_t parts = 2; parts <= PIECE_PARTS_MAX; parts *= 2) {
         uint32_t slots = placement_slots(largest) / parts;

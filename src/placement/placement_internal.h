@@ -1,7 +1,7 @@
 /* The scratch state of one call of placement_next. Private to placement/.
  *     placement.c          the order of the rules, and the accounts of what each node has
  *     placement_members.c  which members a group should have
- *     placement_split.c    when to split, where to cut, and splits without transfers
+ *     placement_split.c    when to split, and where to cut
  *     placement_transfers.c splits by transfers, and the keys of a prefix
  *     placement_merge.c    merges
  *     placement_even.c     full nodes, and the even spread of copies
@@ -162,7 +162,6 @@ uint32_t cuts_within(const struct placement_cuts *cuts, const struct placement_g
 uint32_t middle_cut(const struct placement_cuts *cuts, const struct placement_group *group);
 /* Could it split by itself now, because of its size? */
 bool split_is_possible(const struct work *work, const struct placement_group *group);
-void split_as_requested(struct work *work, const struct placement_group *group);
 void split_if_overgrown(struct work *work, const struct placement_group *group);
 
 /* placement_transfers.c */

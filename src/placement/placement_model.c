@@ -27,25 +27,6 @@ static void apply_move(struct placement_cluster *cluster, struct placement_group
     }
 }
 
-/* Bytes and load are assumed to be spread evenly over the slots. */
-static void apply_split(struct placement_cluster *cluster, struct placement_group *parent, uint32_t slot)
-{
-    struct placement_group heir = *parent;
-    uint32_t slots = parent->end_slot - parent->first_slot;
-    heir.number = cluster->groups[cluster->group_count - 1].number + 1;
-    heir.kind = PLACEMENT_SHARD;
-    heir.first_slot = parent->end_slot = slot;
-    heir.bytes = parent->bytes * (heir.end_slot - slot) / slots;
-    heir.load = parent->load * (heir.end_slot - slot) / slots;
-    heir.pinned = false;
-    heir.requested.count = 0;
-    parent->bytes -= heir.bytes;
-    parent->load -= heir.load;
-    if (parent->kind == PLACEMENT_UNSHARDED)
-        parent->kind = PLACEMENT_VOTERS;
-    cluster->groups[cluster->group_count++] = heir;
-}
-
 static void unmark(struct placement_cuts *set, uint32_t slot)
 {
     set->bits[slot / 8] &= (uint8_t) ~(1U << slot % 8);
@@ -131,7 +112,7 @@ void placement_finish_transfers(struct placement_cluster *cluster)
         if (placement_gives(group) && placement_group_of(cluster, step.receiver) != NULL)
             apply_transfer(cluster, group, &step);
     }
-    for (uint32_t i = cluster->group_count; cluster->goals.transfers && i-- > 0;)
+    for (uint32_t i = cluster->group_count; i-- > 0;)
         drop_if_empty(cluster, &cluster->groups[i]);
 }
 
@@ -139,9 +120,6 @@ void placement_apply(struct placement_cluster *cluster, const struct placement_s
 {
     struct placement_group *group = placement_group_of(cluster, step->group);
     switch (step->action) {
-    case PLACEMENT_SPLIT:
-        apply_split(cluster, group, step->slot);
-        break;
     case PLACEMENT_TRANSFER:
         apply_transfer(cluster, group, step);
         break;
@@ -168,8 +146,6 @@ void placement_apply(struct placement_cluster *cluster, const struct placement_s
 
 static void complete_pending(struct placement_cluster *cluster)
 {
-    for (uint32_t i = 0; i < cluster->node_count; i++)
-        cluster->nodes[i].surplus_bytes = 0;
     for (struct placement_group *group = cluster->groups; group < cluster->groups + cluster->group_count; group++) {
         if (group->planned.count > 0)
             apply_move(cluster, group, &group->planned);
@@ -234,9 +210,6 @@ static int print_action(const struct placement_group *group, const struct placem
 {
     char from[LIST_SIZE], to[LIST_SIZE];
     switch (step->action) {
-    case PLACEMENT_SPLIT:
-        return step->slot == 0 ? snprintf(out, size, "give all keys to the first shard")
-                               : snprintf(out, size, "split at slot %" PRIu32, step->slot);
     case PLACEMENT_TRANSFER:
         return print_transfer(group, step, out, size);
     case PLACEMENT_STOP:
@@ -255,7 +228,7 @@ static int print_action(const struct placement_group *group, const struct placem
     case PLACEMENT_WAIT:
         break;
     }
-    if (step->reason == PLACEMENT_NO_ROOM || step->reason == PLACEMENT_TOO_MANY)
+    if (step->reason == PLACEMENT_TOO_MANY)
         return snprintf(out, size, "cannot split");
     if (step->reason == PLACEMENT_TOLERANCE)
         return snprintf(out, size, "needs more than its %" PRIu32 " voters", group->members.count);
@@ -288,17 +261,11 @@ static void print_reason(const struct placement_group *group, const struct place
         snprintf(out, size,
                  ", because node %" PRIu32 " has no room for the result, and no neighbour's nodes have either",
                  step->node);
-    else if (step->action == PLACEMENT_REFUSE_MOVE)
+    else
         snprintf(out, size,
                  ", because node %" PRIu32 " has no room for a copy of its %" PRIu64
                  " MiB; raise --maxmemory or --memory-limit there, or free some memory or disk space",
                  step->node, (group->bytes >> 20) + 1);
-    else
-        snprintf(
-            out, size,
-            ", because node %" PRIu32 " has no room for a second copy of its %" PRIu64
-            " MiB; restart its members one by one with a --memory-limit of three times their data, or free some memory",
-            step->node, (group->bytes >> 20) + 1);
 }
 
 const char *placement_describe(const struct placement_group *group, const struct placement_step *step,

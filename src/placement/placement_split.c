@@ -1,7 +1,4 @@
-/* When to split, and where to cut (rules 2 and 4 of placement.h).
- *
- * Without transfers a shard splits on the nodes that have it, and each of them holds a second copy until the split is
- * done. */
+/* When to split, and where to cut (rules 2 and 4 of placement.h). */
 #include "placement/placement_internal.h"
 
 enum {
@@ -10,34 +7,6 @@ enum {
     LARGE_SLOTS_MIN = 16,
     LARGE_BYTES_MIN = 64 << 20, /* a small capacity does not lower the limit of a shard's size below this */
 };
-
-/* The surplus of earlier splits counts twice, since the second copy may begin from a checkpoint that still has it. */
-static bool has_room_to_split(const struct account *account, uint64_t bytes)
-{
-    const struct placement_node *node = account->node;
-    uint64_t capacity = node->split_capacity_bytes != 0 ? node->split_capacity_bytes : node->capacity_bytes;
-    uint64_t taken = node->used_bytes + 2 * node->surplus_bytes + account->arriving_bytes;
-    return capacity == 0 || taken + bytes <= capacity / 100 * BRIM_PERCENT;
-}
-
-/* The member that lacks room for a second copy, or 0. */
-static uint32_t cramped_member(const struct work *work, const struct placement_group *group)
-{
-    for (uint32_t i = 0; i < group->members.count; i++) {
-        const struct account *account = account_of(work, group->members.nodes[i]);
-        if (account->node->health == PLACEMENT_UP && !has_room_to_split(account, group->bytes))
-            return account->node->id;
-    }
-    return 0;
-}
-
-static void split_in_turn(struct work *work, const struct placement_group *group, enum placement_reason reason,
-                          uint32_t slot)
-{
-    standing_of(work, group)->taken = work->unsettled = true;
-    if ((is_quick(group->bytes) ? work->quick_left : work->moves_left) > 0)
-        work_take(work, group, (struct placement_step){.action = PLACEMENT_SPLIT, .reason = reason, .slot = slot});
-}
 
 uint32_t cuts_within(const struct placement_cuts *cuts, const struct placement_group *group)
 {
@@ -58,25 +27,6 @@ uint32_t middle_cut(const struct placement_cuts *cuts, const struct placement_gr
         if (placement_is_cut(cuts, slot) && seen++ == count / 2)
             return slot;
     return 0;
-}
-
-void split_as_requested(struct work *work, const struct placement_group *group)
-{
-    const struct placement_cuts *cuts = &work->goals->cuts;
-    uint32_t slot = group->kind == PLACEMENT_SHARD ? middle_cut(cuts, group) : 0;
-    if (slot == 0 && !(group->kind == PLACEMENT_UNSHARDED && placement_is_cut(cuts, 0)))
-        return;
-    uint32_t cramped = cramped_member(work, group);
-    const struct account *account = cramped != 0 ? account_of(work, cramped) : NULL;
-    if (account != NULL && account->leaving_bytes + account->node->surplus_bytes > 0) /* room is about to be freed */
-        standing_of(work, group)->taken = work->unsettled = true;
-    else if (account != NULL || work->groups_left == 0)
-        work_take(work, group,
-                  (struct placement_step){.action = PLACEMENT_REFUSE_SPLIT,
-                                          .reason = account != NULL ? PLACEMENT_NO_ROOM : PLACEMENT_TOO_MANY,
-                                          .node = cramped});
-    else
-        split_in_turn(work, group, PLACEMENT_REQUESTED, slot);
 }
 
 /* A capacity far below the node's data is probably a mistyped maxmemory. That should not split all shards. */
@@ -121,17 +71,9 @@ void split_if_overgrown(struct work *work, const struct placement_group *group)
     bool large = is_large(work, group);
     if (!large && !is_hot(work, group))
         return;
-    uint32_t cramped = cramped_member(work, group), middle = (group->first_slot + group->end_slot) / 2;
-    enum placement_reason reason = large ? PLACEMENT_LARGE : PLACEMENT_HOT;
-    struct placement_step half = {.reason = reason};
-    transfer_choose_edge(group, group->end_slot - middle, &half);
-    if (work->goals->transfers)
-        transfer_to_new_shard(work, group, half);
-    else if (cramped == 0)
-        split_in_turn(work, group, reason, middle);
-    else
-        standing_of(work, group)->obstacle =
-            (struct placement_step){.action = PLACEMENT_WAIT, .reason = PLACEMENT_NO_ROOM, .node = cramped};
+    struct placement_step half = {.reason = large ? PLACEMENT_LARGE : PLACEMENT_HOT};
+    transfer_choose_edge(group, group->end_slot - (group->first_slot + group->end_slot) / 2, &half);
+    transfer_to_new_shard(work, group, half);
 }
 
 /* ---- where to cut ---- */

@@ -196,31 +196,16 @@ static void a_move_to_a_node_that_is_down_is_given_up(void **state)
     assert_int_equal(steps[0].node, 4);
 }
 
-static void without_transfers_shards_split_if_there_is_room(void **state)
+static void a_shard_splits_if_it_has_more_than_its_share_of_the_load(void **state)
 {
     (void)state;
-    char text[PLACEMENT_TEXT_SIZE];
     found(3, 1, 1);
-    cluster.goals.transfers = false;
     shard(3);
     groups[1].load = groups[2].load = groups[3].load = 100000;
     assert_int_equal(settle(), 0); /* each node has its share already */
     groups[2].load = groups[3].load = 0;
     settle();
     assert_int_equal(cluster.group_count, 6); /* the larger half is split again */
-    fill(&groups[2], 600 * MIB);
-    nodes[1].capacity_bytes = 1000 * MIB;
-    int count = placement_next(&cluster, heap, steps);
-    assert_true(count > 0 && steps[count - 1].action == PLACEMENT_WAIT);
-    assert_non_null(strstr(placement_describe(&groups[2], &steps[count - 1], text), "node 2 has no room for a second"));
-    nodes[1].capacity_bytes = 2000 * MIB;
-    nodes[1].split_capacity_bytes = 1500 * MIB;
-    nodes[1].surplus_bytes = 300 * MIB; /* of an earlier split */
-    count = placement_next(&cluster, heap, steps);
-    assert_true(count > 0 && steps[count - 1].action == PLACEMENT_WAIT);
-    nodes[1].surplus_bytes = 0;
-    settle();
-    assert_int_equal(cluster.group_count, 7);
 }
 
 static void a_mistyped_capacity_splits_nothing(void **state)
@@ -246,7 +231,6 @@ static void the_other_half_of_a_split_does_not_count(void **state)
 {
     (void)state;
     found(3, 1, 1);
-    cluster.goals.transfers = false;
     shard(2);
     add_nodes(1, 1, 1);
     cluster.goals.split_bytes = 300 * MIB;
@@ -256,8 +240,7 @@ static void the_other_half_of_a_split_does_not_count(void **state)
     }
     assert_int_equal(placement_next(&cluster, heap, steps), 0); /* neither is large */
     nodes[0].capacity_bytes = 900 * MIB;
-    placement_cut(&cluster.goals.cuts, 100);
-    assert_int_equal(placement_next(&cluster, heap, steps), 0); /* node 1 is not full, and will have room to split */
+    assert_int_equal(placement_next(&cluster, heap, steps), 0); /* node 1 is not full */
 }
 
 static void a_full_node_gives_copies_away(void **state)
@@ -423,7 +406,6 @@ static void any_cluster_comes_to_rest(void **state)
         cluster.goals.copies = 1 + (uint32_t)random_below(&random, PLACEMENT_COPIES_MAX);
         cluster.goals.asked_k = (uint32_t)random_below(&random, 5);
         cluster.goals.automatic = random_below(&random, 2) == 0;
-        cluster.goals.transfers = random_below(&random, 2) == 0;
         cluster.goals.thorough = random_below(&random, 2) == 0;
         assert_true(placement_settle(&cluster, heap, count_step, &(int){0}) >= 0);
     }
@@ -495,7 +477,7 @@ int main(void)
         cmocka_unit_test(a_drain_and_a_move_go_on_while_paused),
         cmocka_unit_test(a_finished_move_is_not_undone_before_its_pin),
         cmocka_unit_test(a_move_to_a_node_that_is_down_is_given_up),
-        cmocka_unit_test(without_transfers_shards_split_if_there_is_room),
+        cmocka_unit_test(a_shard_splits_if_it_has_more_than_its_share_of_the_load),
         cmocka_unit_test(a_mistyped_capacity_splits_nothing),
         cmocka_unit_test(the_other_half_of_a_split_does_not_count),
         cmocka_unit_test(any_cluster_comes_to_rest),

@@ -194,21 +194,10 @@ void node_directory_is_outdated(struct node *node)
     node->directory_outdated = true;
 }
 
-bool node_has_transfers(const struct node *node)
-{
-    (void)node;
-    return false;
-}
-
-bool node_transfer_begin(struct node *node, const struct transfer_request *request, uint64_t cookie,
+bool node_transfer_split(struct node *node, uint32_t giver, uint32_t first_slot, uint64_t cookie,
                          char why[NODE_WHY_SIZE])
 {
-    return node_shard_split(node, request->giver, request->first_slot, cookie, why);
-}
-
-bool node_shard_split(struct node *node, uint32_t parent, uint32_t first_slot, uint64_t cookie, char why[NODE_WHY_SIZE])
-{
-    (void)node, (void)parent, (void)first_slot, (void)cookie;
+    (void)node, (void)giver, (void)first_slot, (void)cookie;
     snprintf(why, NODE_WHY_SIZE, "ERR the fake node has no shards");
     return false;
 }

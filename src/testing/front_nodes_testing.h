@@ -4,7 +4,7 @@
 
 #include "front/resp/core/front_nodes_test.h"
 #include "node/node_balance.h"
-#include "node/node_shards.h"
+#include "node/node_transfers.h"
 #include "service/directory/kv_groups.h"
 
 static const uint64_t UNHEARD = (uint64_t)(NODE_DOORS_MAX - 1) << NODE_DOOR_SHIFT;
@@ -47,10 +47,24 @@ static inline void turn_at(uint32_t id)
     machine_settle(bench_machine(bench, id));
 }
 
-static inline void split_first(void)
+/* Begins the transfer that gives a new shard the slots of `giver` from `first_slot` on. */
+static inline void split_at(uint32_t giver, uint32_t first_slot)
 {
     char why[NODE_WHY_SIZE];
-    assert_true(node_shard_split(node_at(1), 0, 0, UNHEARD, why));
+    if (!node_transfer_split(node_at(1), giver, first_slot, UNHEARD, why))
+        fail_msg("%s", why);
+}
+
+static inline void split_first(void)
+{
+    split_at(0, 0);
+}
+
+/* Does that node know that the first shard has got all slots? */
+static inline bool knows_first_shard(uint32_t id)
+{
+    const struct directory *directory = node_directory(node_at(id));
+    return directory_is_sharded(directory) && !directory_may_own_slots(directory, 0);
 }
 
 #endif

@@ -182,9 +182,6 @@ static bool refound(const struct mix *mix, uint32_t round, bool settles)
     restore.refounding = backup_refounding(mix->world, true);
     restore.refounding.rules_off = NULL; /* the world's list ends with its run */
     bool done = directory_copy(directory, revival_status(restore.revivals[0]).directory);
-    for (uint32_t i = directory->count; i-- > 0;)
-        if (directory->groups[i].shard.standing == SHARD_RESERVED)
-            directory_end_split(directory, directory->groups[i].number, false);
     done &= revival_note_commits(restore.revivals[0], &restore.refounding);
     for (uint32_t i = 0; i < directory->count; i++) {
         uint32_t group = directory->groups[i].number;

@@ -54,10 +54,6 @@ static bool read_copies(const struct survivors *survivors, struct refounding *re
     *out = (struct claimants){heap_alloc(survivors->heap, salvage->count * sizeof *out->claims),
                               .revivals = heap_alloc(survivors->heap, salvage->count * sizeof(struct revival *))};
     bool done = out->claims != NULL && out->revivals != NULL && directory_copy(directory, first->status.directory);
-    for (uint32_t i = directory->count; i-- > 0;)
-        if (directory->groups[i].shard.standing == SHARD_RESERVED)
-            directory_end_split(directory, directory->groups[i].number,
-                                salvage_has_split(salvage, &directory->groups[i]));
     for (const struct salvaged_copy *copy = salvage->list; done && copy < salvage->list + salvage->count; copy++) {
         enum salvaged_use use = salvage_use(salvage, copy, directory);
         if (use == SALVAGED_UNUSED)

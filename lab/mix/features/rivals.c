@@ -7,6 +7,7 @@
  * With `members` or `departures` a third operator asks for other numbers of voters, so this feature does nothing. */
 #include "lab/mix/feature.h"
 #include "node/node_balance.h"
+#include "node/node_transfers.h"
 
 enum { NODES = MIX_FOUNDERS + MIX_FOLLOWERS_MAX, OPERATORS = 2, STEP_MS = 250, LATE_MS_MAX = 1500 };
 enum { RIVALRY_MS = 4000, REMOVES_ONE_IN = 4 };
@@ -145,7 +146,7 @@ static void advance(struct mix *mix, struct process *process, const struct roste
         run.rivalry_ns = world->now_ns;
     }
     if (run.stage == RIVALRY && !directory_is_sharded(node_directory(process->node)) && mix_has_room(mix))
-        (void)node_shard_split(process->node, 0, 0, MIX_UNHEARD, why);
+        (void)node_transfer_split(process->node, 0, 0, MIX_UNHEARD, why);
     run.has_lost_votes |= run.stage == RIVALRY && voters < NODES;
     if (run.stage == RIVALRY && world->healed && world->now_ns > run.rivalry_ns + RIVALRY_MS * NS_PER_MS)
         run.stage = run.asked_k == 1 ? REMOVING : UNDRAINING;

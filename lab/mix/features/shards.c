@@ -1,7 +1,5 @@
 /* An operator makes the first shard, and then keeps changing the shards that clients use. The balancer runs too.
- *
- * From LEVEL_TRANSFERS on it also merges them, and gathers and scatters a prefix. One run in four only splits, in the
- * way of the levels below that. */
+ * The operator splits and merges shards, and gathers and scatters a prefix. */
 #include "lab/mix/feature.h"
 #include "lab/world/sites/reshaping.h"
 #include "service/kv/shard/kv_shard_state.h"
@@ -34,19 +32,6 @@ static void note_progress(struct mix *mix, const struct node *node)
     run.slots_left = left;
 }
 
-static void split(struct node *node)
-{
-    const struct directory *directory = node_directory(node);
-    uint32_t slot = slot_of_key(key_name(draw(GROUPS)));
-    const struct directory_group *parent = directory_find_number(directory, directory_slot_owner(directory, slot));
-    char why[NODE_WHY_SIZE];
-    if (parent == NULL && mix_is_due(150))
-        (void)node_shard_split(node, 0, 0, MIX_UNHEARD, why);
-    else if (parent != NULL && directory->shard_count < MIX_SHARDS_MAX && mix_is_due(700))
-        (void)node_shard_split(node, parent->number, slot - draw(slot - parent->shard.first_slot + 1) / 2, MIX_UNHEARD,
-                               why);
-}
-
 static void act(struct mix *mix)
 {
     static const char *const prefixes_of_tasks[] = {"once", "held", "m", NULL};
@@ -56,12 +41,9 @@ static void act(struct mix *mix)
     if (!process->up || mix->world->healed || !mix_has_room(mix))
         return;
     const struct directory *directory = node_directory(process->node);
-    uint32_t setting = mix_setting(mix, FEATURE_shards, 16);
-    const char *prefix = prefixes_of_tasks[setting / 4];
+    const char *prefix = prefixes_of_tasks[mix_setting(mix, FEATURE_shards, 16) / 4];
     bool is_beginning = directory_may_own_slots(directory, 0);
-    if (!node_has_transfers(process->node) || (setting % 4 == 0 && directory->latest_transfer == 0))
-        split(process->node);
-    else if (mix_is_due(is_beginning ? 150 : 300))
+    if (mix_is_due(is_beginning ? 150 : 300))
         reshape(process->node,
                 &(struct reshaping){.shards_max = MIX_SHARDS_MAX,
                                     .prefixes = {prefix, prefix},

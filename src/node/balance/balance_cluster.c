@@ -126,7 +126,6 @@ static struct placement_node describe_node(const struct node *node, uint32_t id)
         described.capacity_bytes = figures->capacity_bytes;
         described.used_bytes = figures->used_bytes;
         described.split_capacity_bytes = figures->split_capacity_bytes;
-        described.surplus_bytes = figures->surplus_bytes;
         described.disk_is_full = figures->disk_is_full;
         described.disk_room_bytes = figures->disk_room_bytes;
     }
@@ -153,9 +152,8 @@ static void describe_group(const struct node *node, struct placement_cluster *cl
     bool fits = placement_has(&group.members, leader) || placement_has(&group.planned, leader);
     bool is_measured = figures != NULL ? figures->leader != 0 : !balance_of(node)->active;
     group.leader = fits && (is_measured || group.planned.count > 0) ? leader : 0;
-    uint32_t listed = node_has_transfers(node) ? placement_slots(&group) : group.end_slot;
     group.sheds = group.leader != 0 && figures != NULL &&
-                  (figures->sheds || (group.kind == PLACEMENT_SHARD && figures->slots != listed));
+                  (figures->sheds || (group.kind == PLACEMENT_SHARD && figures->slots != placement_slots(&group)));
     balance_describe_transfer(node, &group);
     group.sheds &= group.transfer.number == 0;
     group.bytes = figures != NULL ? figures->bytes : 0;

@@ -35,9 +35,8 @@ enum {
     GROUP_ROW_SIZE = 36,
     LAG_MS = 1000, /* for which a member may lack a committed command */
     IDLE_REPORT_MS = 1000,
-    REPORT_REPEATS = 2,            /* in a large cluster, of a report that has changed */
-    LEVEL_DISKS = LEVEL_TOLERANCE, /* from then on the row of a node tells of its disk */
-    RATE_SPAN_MS = 2000,           /* over which those are averaged */
+    REPORT_REPEATS = 2,  /* in a large cluster, of a report that has changed */
+    RATE_SPAN_MS = 2000, /* over which those are averaged */
     RATE_MARKS = 12,
     DOWN_MS = 4000, /* without a report, beside the time between two */
 };

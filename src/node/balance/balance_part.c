@@ -63,7 +63,6 @@ static bool is_wanted(const struct node *node)
     const struct member *first = node->members[0];
     struct goal_entry goal;
     return node_can(node)->change_cluster && group_can(first->spec)->serve_outsiders &&
-           member_level(first) >= LEVEL_SHARDS &&
            (directory_is_sharded(&node->directory) || (node_goal_at(node, 0, &goal) && goal.kind != GOAL_INTENT));
 }
 

@@ -13,7 +13,6 @@ enum {
     CRAMPED_SEGMENTS = 4, /* a log with room for fewer, and for less than a quarter of the data, is nearly full */
     CRAMPED_MS = 2000,    /* for so long, since cutting the log may make room */
     BUSY_LEAD_MAX = 16,   /* so many samples replace a slot that is no longer busy */
-    LEVEL_BUSY_SLOTS = LEVEL_TOLERANCE,
 };
 
 /* The disk counts as full until it has twice the room at which it began to. Only what exceeds that is offered to new
@@ -33,8 +32,7 @@ static void look_at_disk(struct node *node, struct node_figures *own)
     own->disk_room_bytes = room > 2 * little ? room - 2 * little : 1;
 }
 
-/* This is the majority vote of Boyer and Moore. The leader counts the updates, as in append_member. Older nodes would
- * take the flag for a busy slot to mean that the shard is dropping keys. */
+/* This is the majority vote of Boyer and Moore. The leader counts the updates, as in append_member. */
 void balance_samples(struct member *member, struct span command, bool read)
 {
     struct counted *counted = member->parts[PART_balance];
@@ -42,7 +40,7 @@ void balance_samples(struct member *member, struct span command, bool read)
     struct span key;
     if (counted == NULL || /* a remote member has no state of parts */
         !directory_is_sharded(&member->node->directory) || (!read && member->orderer != member->node->options->id) ||
-        member_level(member->node->members[0]) < LEVEL_BUSY_SLOTS || !command_open(command, &opened))
+        !command_open(command, &opened))
         return;
     const struct command_spec *spec = command_of_service(opened.op);
     if (spec == NULL)
@@ -77,8 +75,7 @@ static struct node_figures own_figures(const struct node *node)
                                .machine = options->machine,
                                .capacity_bytes = for_keys != 0 ? for_keys + limit.uncounted : 0,
                                .used_bytes = node_data_bytes(node) - surplus.duplicate_bytes,
-                               .split_capacity_bytes = surplus.budget_bytes,
-                               .surplus_bytes = surplus.bytes};
+                               .split_capacity_bytes = surplus.budget_bytes};
     for (uint32_t i = 0; i < node->suspended_count; i++)
         own.used_bytes += node->suspended[i].bytes;
     const char *zone = options->zone != NULL ? options->zone : "";
@@ -115,7 +112,7 @@ static bool finds_lag(const struct member *member, bool leads)
     bool rests = member->rest.state == REST_RESTS; /* then all members have everything */
     if (rests || !leads)
         counted->marked_index = counted->due_index = 0;
-    if (rests || member_level(node->members[0]) < LEVEL_TOLERANCE)
+    if (rests)
         return false;
     member_status(member, &status);
     if (leads)
@@ -153,7 +150,7 @@ static bool append_member(struct buffer *out, struct member *member, int64_t pas
     if (leads) {
         const struct kv_shard *shard = node_shard(member->node, row.group);
         if (shard != NULL)
-            row.slots = (uint16_t)(shard->end_slot - (node_has_transfers(member->node) ? shard->first_slot : 0));
+            row.slots = (uint16_t)(shard->end_slot - shard->first_slot);
         row.trouble = trouble_of(member->node, row.group);
         row.sheds = shard != NULL && shard->sheds;
         row.leader = member->orderer;
@@ -209,14 +206,13 @@ void balance_report(struct node *node)
     struct buffer rows = {.heap = node->heap};
     struct node_figures own = own_figures(node);
     uint32_t to = node->members[0]->orderer;
-    if (member_level(node->members[0]) >= LEVEL_DISKS)
-        look_at_disk(node, &own);
+    look_at_disk(node, &own);
     bool whole = node_row_append(&rows, &own);
     for (uint32_t i = 0; i < node->member_count; i++)
         whole &= append_member(&rows, node->members[i], node->now_ns - balance->ticked_ns);
     for (uint32_t i = 0; i < node->member_count && directory_is_sharded(&node->directory); i++)
         whole &= append_commands(&rows, node->members[i]);
-    for (uint32_t i = 0; i < node->suspended_count && member_level(node->members[0]) >= LEVEL_TOLERANCE; i++)
+    for (uint32_t i = 0; i < node->suspended_count; i++)
         whole &= group_row_append(&rows, &(struct group_figures){.group = node->suspended[i].group, .lags = true});
     uint32_t digest = crc32c(0, rows.data, rows.size);
     bool is_new = digest != balance->report_digest || to != balance->reported_to;

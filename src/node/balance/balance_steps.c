@@ -38,9 +38,7 @@ static bool is_of_transfer(const struct placement_step *step)
 static uint64_t version_of(const struct node *node, const struct placement_group *group,
                            const struct placement_step *step)
 {
-    if (is_of_transfer(step))
-        return node->directory.version;
-    return node_roster_version(node, group->number) + (step->action == PLACEMENT_SPLIT ? group->end_slot : 0);
+    return is_of_transfer(step) ? node->directory.version : node_roster_version(node, group->number);
 }
 
 /* A node that is not ready would take a new shard for one in which it may have voted and forgotten, and two such
@@ -68,7 +66,6 @@ static bool members_are_ready(struct node *node, const struct placement_members 
 static void give_order(struct node *node, const struct placement_group *group, const struct placement_step *step)
 {
     uint8_t members[4 * PLACEMENT_MEMBERS_MAX];
-    char why[NODE_WHY_SIZE];
     uint32_t to = node_group_leader(node, group->number);
     struct watch *watch = balance_watch(node, group->number);
     if (watch == NULL || (to == 0 && !is_of_transfer(step)) ||
@@ -83,8 +80,6 @@ static void give_order(struct node *node, const struct placement_group *group, c
         store_u32(members + (size_t)4 * i, step->members.nodes[i]);
     if (is_of_transfer(step))
         balance_order_transfer(node, group, step);
-    else if (step->action == PLACEMENT_SPLIT)
-        (void)node_shard_split(node, group->number, step->slot, NODE_COOKIE_OWN, why); /* else it is tried again */
     else
         balance_send(node, to, BALANCE_ORDER,
                      &(struct balance_order){group->number, node_roster_version(node, group->number), step->leader,
@@ -114,9 +109,7 @@ static bool add_recent_orders(struct node *node, struct placement_cluster *clust
         const struct watch *watch = balance_watch(node, group->number);
         bool pending = watch != NULL && is_pending(node, group, watch);
         group->fresh = watch != NULL && node->now_ns - watch->led_ns < FRESH_MS * NS_PER_MS;
-        if (pending && watch->step.action == PLACEMENT_SPLIT) {
-            group->splitting = true;
-        } else if (pending && watch->step.action != PLACEMENT_CANCEL) {
+        if (pending && watch->step.action != PLACEMENT_CANCEL) {
             group->planned = watch->step.members;
             group->leader = watch->step.leader;
         }

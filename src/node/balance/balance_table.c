@@ -9,7 +9,7 @@
 enum { AVERAGE_MS = 8000 };
 enum {
     ROW_SHEDS = 1,
-    ROW_LAGS = 2 /* from LEVEL_TOLERANCE on */,
+    ROW_LAGS = 2,
     ROW_BUSY_SLOT = 4,
     ROW_HELD_BACK = 8,
     ROW_TROUBLE_SHIFT = 4,
@@ -28,7 +28,7 @@ static void node_row_store(uint8_t bytes[NODE_ROW_SIZE], const struct node_figur
     store_u64(bytes + 16, row->capacity_bytes);
     store_u64(bytes + 24, row->used_bytes);
     store_u64(bytes + 32, row->split_capacity_bytes);
-    store_u64(bytes + 40, row->surplus_bytes);
+    store_u64(bytes + 40, 0); /* no reader looks at this */
     memcpy(bytes + 48, row->zone, ZONE_SIZE);
 }
 
@@ -49,8 +49,7 @@ static struct node_figures node_row(const uint8_t *bytes)
                                .machine = load_u64(bytes + 8),
                                .capacity_bytes = load_u64(bytes + 16),
                                .used_bytes = load_u64(bytes + 24),
-                               .split_capacity_bytes = load_u64(bytes + 32),
-                               .surplus_bytes = load_u64(bytes + 40)};
+                               .split_capacity_bytes = load_u64(bytes + 32)};
     memcpy(row.zone, bytes + 48, ZONE_SIZE - 1);
     return row;
 }
@@ -335,8 +334,7 @@ static void send_to_gateways(struct node *node, const struct balance_rows *table
     if (balance_of(node)->ticked_ns / NS_PER_S == node->now_ns / NS_PER_S)
         return;
     for (const struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++)
-        if (peer->connected && (peer->kind == PEER_KIND_GATEWAY || peer->kind == PEER_KIND_ENROLLED) &&
-            peer->card.level >= LEVEL_SHARDS)
+        if (peer->connected && (peer->kind == PEER_KIND_GATEWAY || peer->kind == PEER_KIND_ENROLLED))
             balance_send(node, peer->id, BALANCE_TABLE, table);
 }
 

@@ -99,7 +99,7 @@ void balance_take_census(struct node *node)
 {
     struct census *census = &balance_of(node)->census;
     bool has_new_ranges = false, knows_new_ranges = true;
-    if (!directory_is_sharded(&node->directory) || !node_has_transfers(node))
+    if (!directory_is_sharded(&node->directory))
         return;
     for (uint32_t place = 0; place <= node->directory.count; place++) {
         uint32_t group = group_at(node, place), partner = partner_of(node, group);
@@ -124,7 +124,7 @@ struct shard_totals node_shard_totals(const struct node *node, uint32_t group)
 {
     const struct census *census = &balance_of(node)->census;
     struct shard_totals totals = measured(node, group);
-    totals.has_keys |= listed_slots(node, group) == 0 || !node_has_transfers(node);
+    totals.has_keys |= listed_slots(node, group) == 0;
     if (census->count == 0 || listed_slots(node, group) == 0)
         return totals;
     /* While the census has older ranges, each of them counts for the shard that has its first slot. */

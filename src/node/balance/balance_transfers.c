@@ -87,7 +87,6 @@ void balance_describe_transfer(const struct node *node, struct placement_group *
 void balance_describe_transfer_goals(const struct node *node, struct placement_goals *goals)
 {
     struct goal_entry goal;
-    goals->transfers = node_has_transfers(node);
     goals->gathers = next_prefix(node).size > 0;
     goals->halted = has_goal(node, GOAL_HALTED, 0);
     goals->shards_min = (uint32_t)node_balance_setting(node, BALANCE_MIN_SHARDS);
@@ -269,7 +268,7 @@ bool balance_delete_reached_transfers(const struct node *node, const struct plac
 {
     struct goal_entry goal;
     bool good = true;
-    for (uint64_t place = 0; cluster->goals.transfers && node_goal_at(node, place, &goal); place++)
+    for (uint64_t place = 0; node_goal_at(node, place, &goal); place++)
         good &= !is_reached(node, cluster, goal) ||
                 balance_delete_goal(changes, (enum goal_kind)goal.kind, goal.number);
     return good;
@@ -296,8 +295,7 @@ bool balance_transfers_show(const struct node *node)
 {
     uint64_t version;
     return lane_has_passed(&node->members[0]->lanes[0], balance_of(node)->transfers_end) &&
-           !(node_has_transfers(node) && node_copy_directory_version(node, 0, &version) &&
-             version > node->directory.version);
+           !(node_copy_directory_version(node, 0, &version) && version > node->directory.version);
 }
 
 static struct key_prefix prefix_of_step(const struct node *node, const struct placement_group *giver,

@@ -66,25 +66,18 @@ uint64_t member_within_reserves(const struct member *member, uint64_t bytes, uin
     return larger(smaller(bytes, most), smaller(member_reserve(member), share_of(member)));
 }
 
-/* The most that this group could be granted now. It must also fit when each twin has grown as far as its parent may,
- * and the node lends all that it can. As a `last_resort`, a follower counts only what `default` uses. */
+/* The most that this group could be granted now. As a `last_resort`, a follower counts only what `default` uses. */
 uint64_t member_grantable(const struct member *member, bool last_resort)
 {
     const struct node *node = member->node;
-    uint64_t others = 0, others_later = 0, copies = 1;
+    uint64_t others = 0;
     for (uint32_t i = 0; i < node->member_count && !rule_is_off(member->spec, SAFEGUARD_MEMORY_SHARED); i++) {
-        const struct member *other = node->members[i], *parent = member_splitting_parent(other);
+        const struct member *other = node->members[i];
         bool yields = last_resort && other->spec->group == 0 && !other->role->votes;
-        uint64_t bytes = other == member ? 0 : yields ? used_by(other) : held(other);
-        others += bytes;
-        if (parent == member)
-            copies++;
-        else
-            others_later += parent != NULL ? larger(bytes, held(parent)) : bytes;
+        others += other == member ? 0 : yields ? used_by(other) : held(other);
     }
     uint64_t now = beyond(member_data_budget(member), others);
-    uint64_t later = beyond(node_budget_max(node), others_later) / copies;
-    uint64_t most = smaller(smaller(now, later), smaller(share_of(member), room_beside_default(member)));
+    uint64_t most = smaller(now, smaller(share_of(member), room_beside_default(member)));
     return member_within_reserves(member, most, held);
 }
 

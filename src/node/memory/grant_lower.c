@@ -112,7 +112,6 @@ static bool will_grant(const struct member *member)
     const struct group_spec *spec = member->spec;
     return member->memory != NULL && member->role->is_fed &&
            (spec_member_place(spec, spec->self) >= 0 || is_joining(member)) &&
-           member_splitting_parent(member) == NULL &&
            (!member->role->is_silent || node_twin_has_room(member->node, spec->group));
 }
 
@@ -121,18 +120,14 @@ static bool can_be_lowered(const struct member *member, const struct member *wan
     return grants(member) ? !has_precedence(member, wanting) : will_grant(member);
 }
 
-/* The most that this group could be granted once the others are lowered. A twin is lowered along with its parent. */
+/* The most that this group could be granted once the others are lowered. */
 uint64_t member_attainable_unused(const struct member *member)
 {
     const struct node *node = member->node;
     uint64_t others = 0;
     for (uint32_t i = 0; i < node->member_count; i++) {
-        const struct member *other = node->members[i], *parent = member_splitting_parent(other);
-        if (other == member)
-            continue;
-        if (parent != NULL && parent != member && can_be_lowered(parent, member))
-            others += smaller(held(other), larger(used_by(other), member_needed_bytes(parent)));
-        else
+        const struct member *other = node->members[i];
+        if (other != member)
             others += can_be_lowered(other, member) ? smaller(held(other), member_needed_bytes(other)) : held(other);
     }
     return member_within_reserves(member, smaller(beyond(node_data_budget(node), others), share_of(member)),
@@ -168,13 +163,6 @@ void member_take_history(const struct member *member)
     state->yields_index = memory->wanted_index;
 }
 
-/* A twin executes a lower grant later than its parent. */
-static bool lags_behind_parent(const struct member *twin, const struct member *wanting)
-{
-    const struct member *parent = member_splitting_parent(twin);
-    return parent != NULL && parent != wanting && member_granted(twin) > member_granted(parent);
-}
-
 static bool have_same_members(const struct group_spec *a, const struct group_spec *b)
 {
     return a->member_count == b->member_count &&
@@ -200,7 +188,7 @@ bool member_lower_others(const struct member *member, bool urgent)
     bool lowering = false, too_late = urgent && member->memory->want_answered;
     for (uint32_t i = 0; i < node->member_count; i++) {
         struct member *other = node->members[i];
-        lowering |= lags_behind_parent(other, member) || (is_joining(other) && spare_of(other) > first);
+        lowering |= is_joining(other) && spare_of(other) > first;
         if (other == member || !grants(other) || has_precedence(other, member))
             continue;
         uint64_t data = data_of(other), enough = larger(member_needed_bytes(other), urgent ? 0 : 2 * data + first);
@@ -242,15 +230,13 @@ static bool is_being_filled(const struct member *learner)
            node->now_ns - grant_of(learner)->filled_ns < node_request_timeout_ns(node);
 }
 
-/* Is unused memory sure to come back? It may wait for a twin, a checkpoint, a leader, or a lower grant. Other nodes can
+/* Is unused memory sure to come back? It may wait for a checkpoint, a leader, or a lower grant. Other nodes can
  * be relied on for such a grant only if they have this group too, since they do not hear of its want otherwise. */
 bool member_lowering_is_pending(const struct member *member)
 {
     const struct node *node = member->node;
     for (uint32_t i = 0; i < node->member_count; i++) {
         const struct member *other = node->members[i];
-        if (lags_behind_parent(other, member))
-            return true;
         if (other == member || !can_be_lowered(other, member))
             continue;
         if (is_joining(other) && !is_being_filled(other))

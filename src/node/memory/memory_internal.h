@@ -177,8 +177,6 @@ void member_save_room_for_suspended(struct member *member);
 
 /* node_twins.c. NULL: the member is no twin, or this node does not host its parent. */
 struct member *member_twin_parent(const struct member *member);
-/* The parent whose new commands a twin will execute too. NULL: there is none, or the split is over. */
-const struct member *member_splitting_parent(const struct member *member);
 
 /* node_grant.c */
 void member_grant_init(struct member *member);

@@ -1,18 +1,12 @@
 /* The room for twins (memory_internal.h).
  *
- * A twin executes whatever its parent has executed, and can refuse none of it. So until the split, each byte that the
- * parent may take counts twice. Three rules see to that:
+ * A twin executes whatever its parent has executed, and can refuse none of it. So it takes nothing from its parent
+ * while it has no room for all that the parent has held. That protects a node that was not ready for the split, that
+ * was outvoted, or that was down during several splits.
  *
- *   - A node grants a parent no more than fits together with its twin (grant_budget.c).
- *   - It says that its twin is ready only when the parent's grant fits twice, since a grant may be older than the twin.
- *     A quorum must say so, and any quorum that could raise the bound afterwards has one of those nodes in it.
- *   - A twin takes nothing from its parent while it has no room for all that the parent has held. That protects a node
- *     that is not ready yet, that was outvoted, or that was down during several splits.
- *
- * The heir's log passes through the same states, so the last rule also holds for what other nodes send. A twin without
- * room waits until both groups have dropped each other's keys, and then takes a checkpoint of the heir. A node that
- * does not host the parent cannot know what that has held. It goes by the bounds in the log and the size of a
- * checkpoint. */
+ * The heir's log passes through the same states, so the rule also holds for what other nodes send. A twin without room
+ * waits until both groups have dropped each other's keys, and then takes a checkpoint of the heir. A node that does not
+ * host the parent cannot know what that has held. It goes by the bounds in the log and the size of a checkpoint. */
 #include "base/time.h"
 #include "node/memory/memory_internal.h"
 #include "node/node_maxmemory.h"
@@ -30,7 +24,8 @@ struct member *member_twin_parent(const struct member *member)
     return group != NULL ? node_member_of(node, group->shard.parent) : NULL;
 }
 
-const struct member *member_splitting_parent(const struct member *member)
+/* The parent of a twin whose split has not ended, or NULL. */
+static const struct member *member_splitting_parent(const struct member *member)
 {
     const struct member *parent = member_twin_parent(member);
     const struct directory *directory = &member->node->directory;
@@ -75,9 +70,9 @@ static bool is_awaited_by(const struct member *twin, const struct member *other)
 }
 
 /* Each group counts with the most data that a restart would pass through, except a parent that waits for this twin.
- * Twins that have begun do not wait for each other, and one that keeps pace with its parent grows within the grants. A
- * premature one follows its parent only within the data's share, since it would keep an ancestor's data that the parent
- * may yet skip by a checkpoint. */
+ * Twins that have begun do not wait for each other, and one that is close behind its parent goes on. A premature one
+ * follows its parent only within the data's share, since it would keep an ancestor's data that the parent may yet skip
+ * by a checkpoint. */
 bool node_twin_has_room(const struct node *node, uint32_t heir)
 {
     const struct member *twin = node_member_of(node, heir);
@@ -93,15 +88,6 @@ bool node_twin_has_room(const struct node *node, uint32_t heir)
             bytes += larger(after_restart, has_begun(other) && !has_begun(twin) ? bytes_to_come(other) : 0);
     }
     return fits(node, bytes);
-}
-
-bool node_twin_can_follow(const struct node *node, uint32_t heir)
-{
-    const struct member *twin = node_member_of(node, heir), *parent = member_twin_parent(twin);
-    if (node->options->memory_bytes == 0 || parent == NULL)
-        return true;
-    uint64_t most = larger(member_granted(parent), data_of(parent));
-    return node_twin_has_room(node, heir) && fits(node, most - data_of(parent) + beyond(most, data_of(twin)));
 }
 
 static bool is_before_split(const struct member *parent, const struct member *twin)

@@ -1,4 +1,7 @@
-/* The split of a shard. Private to shard/.
+/* The split of a shard by a copy. Private to shard/.
+ *
+ * Stored logs and backups may hold such splits, at any of their steps. No node begins one, or says READY. Shards are
+ * made by transfers (node/node_transfers.h). Tests begin them with testing/copy_split_testing.h.
  *
  * A log holds commands and not their effects, so it cannot be filtered by slot. Instead the new shard, the *heir*,
  * begins as a complete copy of its *parent*, on the same nodes. It can be moved afterwards, as any group can.
@@ -13,9 +16,9 @@
  *      writes no checkpoint and keeps its members. Whoever sees that entry says CONFIRM in the parent.
  *   4. The parent's leader has the directory list the heir. Each leader has its group drop the other's keys.
  *
- * If the twins do not get ready, or the parent's members change first, the leader says CANCEL instead of NOW, and has
- * the heir removed from the directory. The parent's log alone decides which of the two happens. Nodes look at the state
- * and say what is missing until it shows, so a split ends whichever of them die.
+ * A leader that finds the heir reserved and its group undivided says CANCEL, and has the heir removed from the
+ * directory. A NOW may lie before that in the log, so the parent's log alone decides which of the two happens. Nodes
+ * look at the state and say what is missing until it shows, so a split ends whichever of them die.
  *
  *     twin.c        filling a twin; its birth
  *     split_turn.c  what nodes say
@@ -34,8 +37,6 @@ struct splitting {
     /* Of a parent. */
     uint32_t heir;           /* that the directory has reserved, or from lost_heir; 0: none */
     bool heir_is_born;       /* it is from lost_heir */
-    int64_t heir_since_ns;   /* when this node heard of it */
-    int64_t quorum_since_ns; /* when it saw that a quorum of the twins is ready; 0: not yet */
     bool checkpoint_refused; /* one is to be made up for */
     bool has_taken_back;     /* slots, in this start; a twin must not execute the splits that gave them away */
 
@@ -103,8 +104,6 @@ void twin_forget_parent(struct member *twin);
 void twin_recall_birth(struct member *twin, struct member *parent);
 bool twin_has_lost_birth(struct member *twin, struct member *parent);
 void twin_be_born_again(struct member *twin);
-/* May the twin have executed commands that its parent has lost? The parent gives their indexes to other commands. */
-bool twin_may_differ(const struct member *twin);
 /* The oldest heir that was born and whose slots the member's state still has, in a cluster of one. NULL: none. */
 const struct directory_group *lost_heir(const struct member *parent);
 /* In a cluster of one: where the directory has the shard's slots end, if its own end earlier. Otherwise 0. */
@@ -113,7 +112,7 @@ uint32_t member_lacks_slots_to(const struct member *member);
 bool member_has_forgotten_heir(const struct member *member);
 
 /* split_turn.c */
-/* Notes the heir whose split is the next that the member has to make. */
+/* Notes the heir whose split is the next that the member has to end. */
 void member_note_heir(struct member *parent);
 void member_split_turn(struct member *member);
 /* Has the group a split to end, or keys to drop? */

@@ -1,6 +1,4 @@
-/* Where the kernel and the fronts call the part that splits shards (shard_internal.h). */
-#include <stdio.h>
-
+/* Where the kernel and the fronts call the part `shard` (shard_internal.h). */
 #include "node/kernel/node_parts.h"
 #include "node/kernel/node_reroute.h"
 #include "node/kernel/node_start.h"
@@ -19,26 +17,7 @@ const char *node_shard_hindrance(const struct node *node)
         return "ERR this node has no directory of groups; ask a node that was started by lockstep server";
     if (!group_can(first->spec)->serve_outsiders)
         return "ERR shards need a cluster that runs raft or paxos, and this one runs a Byzantine protocol";
-    if (member_level(first) < LEVEL_SHARDS)
-        return "ERR shards need level 10, and the cluster is at a lower one; upgrade all nodes, and let the level rise";
     return NULL;
-}
-
-bool node_shard_split(struct node *node, uint32_t parent, uint32_t first_slot, uint64_t cookie, char why[NODE_WHY_SIZE])
-{
-    struct roster roster;
-    const char *error = node_shard_hindrance(node);
-    if (error == NULL && !node_roster(node, parent, &roster))
-        error = "ERR there is no such shard; SHARD.LIST names those that there are";
-    if (error == NULL) {
-        uint32_t numbers[3 + ROSTER_MEMBERS_MAX] = {parent, first_slot, roster.k};
-        if (split_say(node->members[0], OP_SPLIT_RESERVE, numbers, 3 + roster_list(&roster, SEAT_MEMBER, numbers + 3),
-                      cookie))
-            return true;
-        error = "TRYAGAIN too many commands are under way at this node";
-    }
-    snprintf(why, NODE_WHY_SIZE, "%s", error);
-    return false;
 }
 
 void node_follow_heir(struct node *node, uint32_t heir)

@@ -22,11 +22,17 @@ static bool is_before_split(const struct member *parent, const struct directory_
            (!split_is_settled(shard, heir->number) && kv_shard_owns_slot(shard, heir->shard.birth_slot));
 }
 
+/* The start that accepted the loss may have ended before the birth was recalled. */
+static bool follows_loss(const struct member *twin)
+{
+    return member_began_alone(twin) && (twin->node->options->accept_loss != 0 || splitting_of(twin)->began_after_loss);
+}
+
 /* If the note was lost as well, no roster tells of the birth. A bare one stands in, which is older than any other. */
 void twin_recall_birth(struct member *twin, struct member *parent)
 {
     struct node *node = twin->node;
-    if (!twin_may_differ(twin) || node_known_roster(node, twin->spec->group) != NULL)
+    if (!follows_loss(twin) || node_known_roster(node, twin->spec->group) != NULL)
         return;
     const struct directory_group *heir = directory_find_number(&node->directory, twin->spec->group);
     bool has_given_slots = !is_before_split(parent, heir) &&
@@ -85,12 +91,6 @@ const struct directory_group *lost_heir(const struct member *parent)
             return heir;
     }
     return NULL;
-}
-
-/* The start that accepted the loss may have ended before the split was cancelled. */
-bool twin_may_differ(const struct member *twin)
-{
-    return member_began_alone(twin) && (twin->node->options->accept_loss != 0 || splitting_of(twin)->began_after_loss);
 }
 
 /* ---- heirs that the directory has forgotten ---- */

@@ -1,13 +1,9 @@
 /* What a node says for a split (shard_internal.h). It says what the state lacks, again and again until that shows. */
 #include "base/time.h"
 #include "node/kernel/node_parts.h"
-#include "node/node_maxmemory.h"
 #include "node/shard/shard_internal.h"
 #include "node/succession/succession.h"
 #include "service/commands.h"
-
-/* The twins get so long to catch up, and more by the size of the data. Then the split is cancelled. */
-enum { FILL_S = 60, FILL_BYTES_A_SECOND = 1 << 20 };
 
 bool split_say(struct member *in, uint16_t op, const uint32_t *numbers, uint32_t count, uint64_t cookie)
 {
@@ -36,19 +32,13 @@ void member_note_heir(struct member *parent)
     if (state->heir == number)
         return;
     state->heir = number;
-    state->heir_since_ns = parent->node->now_ns;
-    state->quorum_since_ns = state->next_ns = state->again_ns = 0;
+    state->next_ns = state->again_ns = 0;
     member_wake(parent);
 }
 
 static bool leads(const struct member *member)
 {
     return member->orderer == member->spec->self && member->role->votes;
-}
-
-static bool sheds(const struct member *member)
-{
-    return splitting_of(member)->shard->sheds;
 }
 
 bool heir_has_committed(const struct member *parent)
@@ -62,58 +52,11 @@ bool heir_has_committed(const struct member *parent)
              (member_is_only_copy(heir) && heir->role->votes && splitting_of(heir)->shard->born != split->index)));
 }
 
-static bool has_ready(const struct kv_split *split, const struct directory_group *heir, uint32_t node)
-{
-    return split->heir == heir->number && split_nodes_have(&split->ready, node);
-}
-
-/* A quorum is enough. The other twins get as long again as that took, if their nodes are up: a twin that is late has to
- * be filled over the network. */
-static bool twins_are_ready(struct member *parent, const struct directory_group *heir)
-{
-    struct splitting *state = splitting_of(parent);
-    const struct node *node = parent->node;
-    uint32_t ready = 0, awaited = 0;
-    for (uint32_t i = 0; i < heir->member_count; i++) {
-        bool up = node_reaches(node, heir->members[i]);
-        bool is_ready = has_ready(&state->shard->split, heir, heir->members[i]);
-        ready += up && is_ready;
-        awaited += up && !is_ready;
-    }
-    if (ready < member_quorum(parent))
-        return false;
-    if (state->quorum_since_ns == 0)
-        state->quorum_since_ns = node->now_ns;
-    int64_t patience_ns = state->quorum_since_ns - state->heir_since_ns + 5 * member_patience_ns(parent);
-    return awaited == 0 || node->now_ns - state->quorum_since_ns > patience_ns;
-}
-
-static bool is_hopeless(const struct member *parent, const struct directory_group *heir)
-{
-    const struct group_spec *spec = parent->spec;
-    int64_t allowed_s = FILL_S + (int64_t)(parent->service->bytes_used(parent->service_self) / FILL_BYTES_A_SECOND);
-    return heir->member_count != spec->member_count ||
-           memcmp(heir->members, spec->members, spec->member_count * sizeof *spec->members) != 0 ||
-           parent->node->now_ns - splitting_of(parent)->heir_since_ns > allowed_s * NS_PER_S;
-}
-
-static uint16_t op_while_filling(struct member *parent, const struct directory_group *heir)
-{
-    const struct member *twin = node_member_of(parent->node, heir->number);
-    if (leads(parent) && (is_hopeless(parent, heir) || (twin != NULL && twin_may_differ(twin))))
-        return OP_SPLIT_CANCEL;
-    if (twin != NULL && splitting_of(twin)->caught_up && !sheds(twin) && !sheds(parent) &&
-        !has_ready(&splitting_of(parent)->shard->split, heir, parent->spec->self) &&
-        node_twin_can_follow(parent->node, heir->number))
-        return OP_SPLIT_READY;
-    return leads(parent) && twins_are_ready(parent, heir) ? OP_SPLIT_NOW : 0;
-}
-
 /* The parent keeps the heir's keys until the heir has a core, and so has stored what it took from the parent. */
 static uint16_t op_for_lost_split(const struct member *parent, const struct directory_group *heir)
 {
     const struct member *born = node_member_of(parent->node, heir->number);
-    return leads(parent) && !sheds(parent) && born != NULL && born->role->votes ? OP_SPLIT_NOW : 0;
+    return !splitting_of(parent)->shard->sheds && born != NULL && born->role->votes ? OP_SPLIT_NOW : 0;
 }
 
 /* An older split that is still reserved ends first, since the slots of that heir are not lost. The checkpoint is for
@@ -142,13 +85,15 @@ static uint16_t op_due(struct member *member, const struct directory_group *heir
     uint16_t op = 0;
     if (split->phase == SPLIT_DIVIDED)
         return heir_has_committed(member) ? OP_SPLIT_CONFIRM : 0;
-    if (leads(member) && member_has_forgotten_heir(member))
+    if (!leads(member))
+        return 0;
+    if (member_has_forgotten_heir(member))
         return op_for_forgotten_heir(member, heir);
     if (heir != NULL && !split_is_settled(shard, heir->number))
-        op = splitting_of(member)->heir_is_born ? op_for_lost_split(member, heir) : op_while_filling(member, heir);
-    else if (heir != NULL && split->heir == heir->number && leads(member))
+        op = splitting_of(member)->heir_is_born ? op_for_lost_split(member, heir) : OP_SPLIT_CANCEL;
+    else if (heir != NULL && split->heir == heir->number)
         op = OP_SPLIT_END;
-    return op == 0 && shard->sheds && leads(member) ? OP_SPLIT_SHED : op;
+    return op == 0 && shard->sheds ? OP_SPLIT_SHED : op;
 }
 
 /* ---- saying it ---- */
@@ -192,7 +137,7 @@ struct span split_named_starts(struct span bundle)
     return (struct span){0};
 }
 
-static bool say(struct member *member, uint16_t op, const struct directory_group *heir)
+static bool say_op(struct member *member, uint16_t op, const struct directory_group *heir)
 {
     const struct kv_shard *shard = splitting_of(member)->shard;
     const struct kv_split *split = &shard->split;
@@ -236,25 +181,37 @@ bool member_splits(const struct member *member)
             member_lacks_slots_to(member) != 0);
 }
 
-void member_split_turn(struct member *member)
+/* Is it time to look at the state, and could the member say something now? */
+static bool begin_look(struct member *member)
 {
     struct splitting *state = splitting_of(member);
     const struct node *node = member->node;
     if (state->next_ns > node->now_ns)
-        return;
+        return false;
     if (state->heir_is_born)
         member_note_heir(member);
     state->next_ns = node->now_ns + member->spec->tuning.heartbeat_ns;
-    if (member->orderer == 0 || member->adopting.phase != ADOPT_NONE || member_follows(member) ||
-        lane_waiting(&member->lanes[0], state->said_number))
-        return;
-    const struct directory_group *heir = directory_find_number(&node->directory, state->heir);
-    uint16_t op = op_due(member, heir);
+    return member->orderer != 0 && member->adopting.phase == ADOPT_NONE && !member_follows(member) &&
+           !lane_waiting(&member->lanes[0], state->said_number);
+}
+
+static void say_unless_recent(struct member *member, uint16_t op, const struct directory_group *heir)
+{
+    struct splitting *state = splitting_of(member);
+    const struct node *node = member->node;
     if (op != 0 && op == state->said_op && state->again_ns > node->now_ns) {
         state->next_ns = earlier_ns(state->next_ns, state->again_ns);
-    } else if (op != 0 && say(member, op, heir)) {
+    } else if (op != 0 && say_op(member, op, heir)) {
         state->again_ns = node->now_ns + repeat_after_ns(member, op);
         state->said_op = op;
         state->said_number = op == OP_SPLIT_END ? 0 : member->lanes[0].next_number - 1;
     }
+}
+
+void member_split_turn(struct member *member)
+{
+    if (!begin_look(member))
+        return;
+    const struct directory_group *heir = directory_find_number(&member->node->directory, splitting_of(member)->heir);
+    say_unless_recent(member, op_due(member, heir), heir);
 }

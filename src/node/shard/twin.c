@@ -231,11 +231,7 @@ void twin_turn(struct member *twin)
     splitting_of(twin)->parent_index = parent->state_index - owed;
     if (owed == 0)
         splitting_of(twin)->parent_steps = member_steps(parent);
-    if (twin->state_index >= parent->state_index && !splitting_of(twin)->caught_up) {
-        splitting_of(twin)->caught_up = true;
-        splitting_of(parent)->next_ns = 0;
-        member_wake(parent);
-    }
+    splitting_of(twin)->caught_up |= twin->state_index >= parent->state_index;
 }
 
 /* ---- dividing ---- */

@@ -3,11 +3,11 @@
 #define LOCKSTEP_NODE_SUCCESSION_HEIR_TESTING_H
 
 #include "node/node_balance.h"
-#include "node/node_shards.h"
 #include "node/shard/shard_rules.h"
 #include "node/succession/succession_testing.h"
 #include "service/commands.h"
 #include "service/directory/kv_groups.h"
+#include "testing/copy_split_testing.h"
 
 enum { CLUSTER = 3, DEFAULT = 0, PARENT = 1, HEIR = 2, HEIR_SLOT = 8192 }; /* "a" is above that slot, and "b" below */
 enum { PADDING = 2 }; /* so many entries that node 3 cannot catch up from the log */
@@ -29,8 +29,7 @@ static inline const char *increment(uint32_t id, uint32_t group, const char *key
 
 static inline void split(uint32_t parent, uint32_t slot)
 {
-    if (!node_shard_split(node_at(1), parent, slot, ++cookie, why))
-        fail_msg("%s", why);
+    assert_true(copy_split(node_at(1), parent, slot, ++cookie));
 }
 
 static inline void found_without_roster(const char *const *rules)

@@ -1,6 +1,6 @@
 /* Which members of a node start as amnesiacs after its disk went back in time or lost files. */
-#include "node/node_shards.h"
 #include "node/succession/succession_groups_testing.h"
+#include "testing/copy_split_testing.h"
 
 /* ---- a disk that went back in time, with a member that stores nothing ---- */
 
@@ -36,8 +36,7 @@ static void a_twin_that_waits_does_not_make_its_node_forget_again(void **state)
     (void)state;
     group++;
     bench->lose = holds_split_up;
-    if (!node_shard_split(node_at(1), DEFAULT, 0, ++cookie, why))
-        fail_msg("%s", why);
+    assert_true(copy_split(node_at(1), DEFAULT, 0, ++cookie));
     pass(200);
     bench->lose = NULL;
     forgets_only_once();
@@ -226,8 +225,7 @@ static void a_lost_note_takes_nothing_from_a_member_that_cannot_be_refilled(void
     (void)state;
     create_lesson("two-phase-commit");
     bench->lose = loses_default_once_split;
-    if (!node_shard_split(node_at(1), DEFAULT, 0, ++cookie, why))
-        fail_msg("%s", why);
+    assert_true(copy_split(node_at(1), DEFAULT, 0, ++cookie));
     pass(200);
     node_checkpoint_ask(node_at(3), DEFAULT);
     pass(200);

@@ -1,5 +1,6 @@
 /* How the heir of a split gets its state. In most of these tests it is born at one node alone, which then dies for
  * good. The two others must make it again from what they have of its parent. */
+#include "node/node_transfers.h"
 #include "node/succession/heir_testing.h"
 
 /* Node 2 does not hear that the heir is reserved, so it has no twin. Node 3 falls behind once its twin is ready. */
@@ -219,6 +220,71 @@ static void nor_is_it_filled_under_them(void **state)
     rejoin_without_roster(true);
 }
 
+/* ---- nodes that find a split in their data ---- */
+
+/* The messages of one node arrive, and the next node takes its turns. */
+static void take_step(uint32_t step)
+{
+    uint32_t id = 1 + step % CLUSTER;
+    bench->now_ns += 5 * NS_PER_MS;
+    for (uint32_t to = 1; to <= CLUSTER; to++)
+        if (to != id)
+            (void)bench_carry(bench, id, to);
+    machine_settle(bench_machine(bench, 1 + id % CLUSTER));
+}
+
+static bool is_listed(uint32_t number)
+{
+    const struct directory_group *shard = directory_find_number(node_directory(node_at(1)), number);
+    return shard != NULL && shard->shard.standing == SHARD_LISTED;
+}
+
+/* The split has ended one way or the other, no key is lost, and a transfer can follow. */
+static void expect_split_over(void)
+{
+    uint32_t owner = is_listed(HEIR) ? HEIR : PARENT, next = node_directory(node_at(1))->next_number;
+    for (uint32_t id = 1; id <= CLUSTER; id++) {
+        assert_null(directory_reserved_heir(node_directory(node_at(id)), PARENT));
+        assert_int_equal(node_hosts(node_at(id), HEIR), owner == HEIR);
+        assert_false(node_shard(node_at(id), PARENT)->sheds || node_shard(node_at(id), owner)->sheds);
+    }
+    assert_string_equal(increment(2, owner, "a"), ":2\r\n");
+    assert_true(node_transfer_split(node_at(1), owner, HEIR_SLOT + 1, ++cookie, why));
+    pass(2000);
+    assert_string_equal(increment(3, next, "a"), ":3\r\n");
+}
+
+/* All nodes stop after each step of the split in turn. */
+static void an_undecided_split_is_cancelled_and_a_decided_one_is_finished(void **state)
+{
+    uint32_t cancelled = 0, finished = 0, decided_in_tail = 0;
+    (void)state;
+    for (uint32_t steps = 1, was_over = false; !was_over; steps++) {
+        assert_true(steps < 300);
+        found_shard(NULL);
+        pause_balancer();
+        assert_string_equal(increment(1, PARENT, "a"), ":1\r\n");
+        split(PARENT, HEIR_SLOT);
+        for (uint32_t step = 0; step < steps; step++)
+            take_step(step);
+        const struct kv_split found = node_shard(node_at(1), PARENT)->split;
+        bool was_decided = found.phase == SPLIT_DIVIDED || found.phase == SPLIT_CONFIRMED;
+        was_over = is_listed(HEIR);
+        copy_splits_go_on = false;
+        restart_all();
+        pass(3000);
+        assert_true(is_listed(HEIR) || !was_decided);
+        cancelled += found.ready.count > 0 && !is_listed(HEIR);
+        finished += was_decided && !was_over;
+        decided_in_tail += !was_decided && is_listed(HEIR);
+        expect_split_over();
+        bench_free(bench);
+    }
+    assert_true(cancelled > 0);
+    assert_true(finished > 0);
+    assert_true(decided_in_tail > 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -231,6 +297,7 @@ int main(void)
         cmocka_unit_test(unless_it_comes_back_with_an_empty_disk),
         cmocka_unit_test(a_twin_does_not_replay_its_log_under_guessed_members),
         cmocka_unit_test(nor_is_it_filled_under_them),
+        cmocka_unit_test(an_undecided_split_is_cancelled_and_a_decided_one_is_finished),
     };
     int failed = 0;
     for (const char *const *name = (const char *[]){"raft", "paxos", NULL}; *name != NULL; name++)

@@ -106,7 +106,7 @@ static void a_split_holds_no_log_once_it_is_over(void **state)
     (void)state;
     begin("raft", 3, SEGMENT, SIZE_MAX);
     assert_true(set(DEFAULT, 0));
-    assert_true(node_shard_split(node_at(1), DEFAULT, 0, ++cookie, why));
+    assert_true(node_transfer_split(node_at(1), DEFAULT, 0, ++cookie, why));
     assert_int_equal(answer_at(1)[0], '+');
     pass(500);
     assert_int_equal(node_directory(node_at(1))->shard_count, 1);

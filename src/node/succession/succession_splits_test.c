@@ -1,7 +1,7 @@
 /* Splits in a cluster of one whose disk loses their records, or fails to make room for them. */
 #include "node/node_maxmemory.h"
-#include "node/node_shards.h"
 #include "node/succession/succession_groups_testing.h"
+#include "testing/copy_split_testing.h"
 
 /* ---- a cluster of one that loses the records of its splits ---- */
 
@@ -9,12 +9,13 @@
 enum { SHARDS = 4 };
 static const char *const shard_keys[1 + SHARDS] = {NULL, "b", "d", "c", "a"};
 
+/* By a copy. What follows is up to the node alone. */
 static void split(uint32_t parent, uint32_t slot)
 {
-    if (!node_shard_split(node_at(1), parent, slot, ++cookie, why))
-        fail_msg("%s", why);
+    assert_true(copy_split(node_at(1), parent, slot, ++cookie));
     assert_int_equal(answer_at(1)[0], '+');
     pass(2000);
+    copy_splits_go_on = false;
 }
 
 static void count_in(uint32_t in, uint32_t shard, int64_t expected)
@@ -129,7 +130,7 @@ static void fill_twin_beyond_saved_parent(void)
     save_group(DEFAULT);
     for (int64_t count = 2; count <= 20; count++)
         count_in(DEFAULT, 1, count);
-    assert_true(node_shard_split(node_at(1), DEFAULT, 0, ++cookie, why));
+    assert_true(copy_split(node_at(1), DEFAULT, 0, ++cookie));
     struct machine *machine = bench_machine(bench, 1);
     submit_to_disk = machine->disk.door.submit;
     machine->disk.door.submit = submit_no_log_behind_twin;
@@ -139,6 +140,7 @@ static void fill_twin_beyond_saved_parent(void)
     machine->disk.door.submit = submit_to_disk;
     assert_true(node_member_of(node_at(1), 1)->checkpoint_index >= 20);
     assert_null(node_known_roster(node_at(1), 1));
+    copy_splits_go_on = false;
 }
 
 static void expect_split_cancelled(void)
@@ -234,7 +236,7 @@ static void the_word_for_default_does_not_cover_a_shard(void **state)
 {
     (void)state;
     found_alone_with_keys();
-    split(DEFAULT, 0);
+    transfer((struct transfer_request){.end_slot = SLOT_COUNT});
     save_group(DEFAULT);
     save_group(1);
     count_in(1, 1, 2);
@@ -250,7 +252,7 @@ static void without_the_inventory_the_word_covers_all_groups_and_says_so(void **
 {
     (void)state;
     found_alone_with_keys();
-    split(DEFAULT, 0);
+    transfer((struct transfer_request){.end_slot = SLOT_COUNT});
     save_group(DEFAULT);
     save_group(1);
     count_in(1, 1, 2);
@@ -346,7 +348,7 @@ static void forget_heirs(bool has_reserved)
     found_alone_with_keys();
     split(DEFAULT, 0);
     if (has_reserved) {
-        assert_true(node_shard_split(node_at(1), 1, 8192, ++cookie, why));
+        assert_true(copy_split(node_at(1), 1, 8192, ++cookie));
         machine_settle(bench_machine(bench, 1));
         assert_non_null(directory_reserved_heir(node_directory(node_at(1)), 1));
         node_checkpoint_ask(node_at(1), DEFAULT);
@@ -409,7 +411,8 @@ static void a_twin_asks_again_for_the_checkpoint_that_makes_room(void **state)
     submit(1, group, OP_DEL, (struct span[]){span_string("a:b")}, 1);
     assert_string_equal(answer_at(1), ":1\r\n");
     machine->options.memory_bytes = node_data_bytes(node_at(1)) * 5;
-    split(DEFAULT, 0);
+    assert_true(copy_split(node_at(1), DEFAULT, 0, ++cookie));
+    pass(2000);
     assert_false(node_twin_has_room(node_at(1), group + 1));
     assert_true(node_member_of(node_at(1), group)->saving.failed);
     machine->disk.door.submit = submit_to_disk;
@@ -442,7 +445,7 @@ static void a_checkpoint_waits_only_for_room_that_a_split_will_free(void **state
     pass(1000);
     assert_int_equal(sizes_put_off(), 0);
     machine->disk.completes_later = true; /* so that the split takes several steps */
-    assert_true(node_shard_split(node_at(1), DEFAULT, 0, ++cookie, why));
+    assert_true(copy_split(node_at(1), DEFAULT, 0, ++cookie));
     for (int ms = 0; ms < 2000 && sizes_put_off() < 600000; ms++) {
         bench->now_ns += NS_PER_MS;
         machine_disk(machine);

@@ -177,18 +177,6 @@ static const char *write_during_split(void)
     return answer;
 }
 
-static void a_shard_that_splits_is_granted_what_fits_twice(void **state)
-{
-    (void)state;
-    found_shard_with_memory(SMALL_BYTES);
-    assert_memory_equal(write_during_split(), "-OOM", 4);
-    bench->lose = NULL;
-    pass(5000);
-    assert_string_equal(increment(3, HEIR, "a"), ":2\r\n");
-    assert_int_equal(write_nearly_half_of_small()[0], ':');
-    bench_free(bench);
-}
-
 static void the_twin_of_an_outvoted_node_stops_where_it_has_no_room(void **state)
 {
     (void)state;
@@ -384,6 +372,8 @@ static void an_heir_that_needs_a_twin_without_room_waits_for_more_memory(void **
     (void)state;
     found_shard_with_memory(4 * SMALL_BYTES);
     assert_int_equal(write_nearly_half_of_small()[0], ':');
+    pass(200);
+    assert_true(node_data_bytes(node_at(3)) > 1900000);
     bench->lose = lose_heir;
     split(PARENT, HEIR_SLOT);
     for (int i = 0; i < 50 && node_shard(node_at(2), PARENT)->split.phase != SPLIT_DIVIDED; i++)
@@ -512,7 +502,6 @@ int main(void)
         cmocka_unit_test(a_twin_takes_expensive_commands_a_few_at_a_time),
         cmocka_unit_test(a_twin_is_not_filled_where_its_copy_has_no_room),
         cmocka_unit_test(a_twin_that_copies_a_checkpoint_after_its_own_has_lost_nothing),
-        cmocka_unit_test(a_shard_that_splits_is_granted_what_fits_twice),
         cmocka_unit_test(the_twin_of_an_outvoted_node_stops_where_it_has_no_room),
         cmocka_unit_test(nor_do_other_nodes_fill_it_beyond_that_room),
         cmocka_unit_test(nor_ahead_of_a_parent_that_has_yet_to_grow),

@@ -3,7 +3,6 @@
 
 #include "base/array.h"
 #include "base/time.h"
-#include "contract/level.h"
 #include "node/kernel/node_parts.h"
 #include "node/transfer/transfer_internal.h"
 #include "service/commands.h"
@@ -12,11 +11,6 @@
 #include "service/kv/transfer/transfer_rules.h"
 
 /* ---- for fronts and the balancer ---- */
-
-bool node_has_transfers(const struct node *node)
-{
-    return member_level(node->members[0]) >= LEVEL_TRANSFERS;
-}
 
 /* The members of a new shard follow its prefix: u8 size of the prefix, the prefix, and a u32 for each. */
 static struct span describe(const struct transfer_request *request, uint8_t *out)
@@ -35,9 +29,6 @@ static const char *begin(struct node *node, struct transfer_request request, uin
 {
     uint8_t bytes[1 + KEY_PREFIX_SIZE_MAX + 4 * DIRECTORY_MEMBERS_MAX];
     struct roster roster;
-    if (!node_has_transfers(node))
-        return "ERR moving keys between shards needs level 11, and the cluster is at a lower one; upgrade all nodes, "
-               "and let the level rise";
     if (request.prefix.size > KEY_PREFIX_SIZE_MAX)
         return "ERR a prefix has at most 32 bytes";
     if (!node_roster(node, request.giver, &roster))
@@ -66,6 +57,25 @@ bool node_transfer_begin(struct node *node, const struct transfer_request *reque
     if (error != NULL)
         snprintf(why, NODE_WHY_SIZE, "%s", error);
     return error == NULL;
+}
+
+bool node_transfer_split(struct node *node, uint32_t giver, uint32_t first_slot, uint64_t cookie,
+                         char why[NODE_WHY_SIZE])
+{
+    const struct directory_shard *shard = directory_shard_of(&node->directory, giver);
+    const char *error = NULL;
+    if (shard == NULL)
+        error = "ERR there is no such shard; SHARD.LIST names those that there are";
+    else if (directory_transfer_of(&node->directory, giver) != NULL)
+        error = "TRYAGAIN the group is giving or receiving keys already; wait until that has ended";
+    else if (giver != 0 && (first_slot <= shard->first_slot || first_slot >= shard->end_slot))
+        error = "ERR a split must leave at least one of the shard's slots to each side";
+    if (error != NULL) {
+        snprintf(why, NODE_WHY_SIZE, "%s", error);
+        return false;
+    }
+    const struct transfer_request request = {.giver = giver, .first_slot = first_slot, .end_slot = shard->end_slot};
+    return node_transfer_begin(node, &request, cookie, why);
 }
 
 bool node_transfer_stop(struct node *node, uint32_t number, uint64_t cookie)

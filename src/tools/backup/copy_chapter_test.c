@@ -21,7 +21,7 @@
 #include "lab/world/sites/reshaping.h"
 #include "lab/world/sites/survivors_testing.h"
 #include "node/node_scrub.h"
-#include "node/node_shards.h"
+#include "node/node_transfers.h"
 #include "service/commands.h"
 #include "service/directory/directory_shards.h"
 #include "service/directory/kv_groups.h"
@@ -113,9 +113,6 @@ static void refound(struct promoted *new)
     struct roster roster;
     directory_init(directory, heap);
     assert_true(directory_copy(directory, revival_status(new->groups[0]).directory));
-    for (uint32_t i = directory->count; i-- > 0;)
-        if (directory->groups[i].shard.standing == SHARD_RESERVED)
-            directory_end_split(directory, directory->groups[i].number, false);
     for (uint32_t place = 0; place < new->point->count; place++)
         assert_true(revival_note_commits(new->groups[place], &new->refounding));
     assert_true(roster_found(&roster, (const uint32_t[]){1}, 1, 0));
@@ -316,7 +313,7 @@ static void change_groups(struct process *voter)
     uint32_t next = directory->next_number;
     char why[NODE_WHY_SIZE];
     if (run.sharded && directory->count < GROUPS_MAX)
-        (void)node_shard_split(voter->node, directory_slot_owner(directory, slot), slot, UNHEARD_COOKIE, why);
+        (void)node_transfer_split(voter->node, directory_slot_owner(directory, slot), slot, UNHEARD_COOKIE, why);
     if (run.sharded || !(line_connects(line) || line_is_open(line)) || connection_unanswered(line->connection) > 0)
         return;
     if (directory->count < 2)

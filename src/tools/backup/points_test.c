@@ -10,9 +10,9 @@
 #include <sys/mman.h>
 
 #include "lab/world/world_moments.h"
-#include "node/node_shards.h"
 #include "protocol/registry.h"
 #include "service/directory/kv_groups.h"
+#include "testing/copy_split_testing.h"
 
 #include "tools/backup/points.c"
 
@@ -75,7 +75,6 @@ static void rings(void *context, struct world *world, uint64_t number)
 {
     struct node *node = world_node(world, 0);
     struct backup_offer first;
-    char why[NODE_WHY_SIZE];
     (void)context, (void)number;
     world_alarm(world, world_now_ns(world) + NS_PER_MS, 1);
     if (node == NULL || node_backup_offer(node, 0, &first) != OK)
@@ -84,7 +83,7 @@ static void rings(void *context, struct world *world, uint64_t number)
     for (uint32_t group = 0; group <= directory->count; group++)
         save_group(node, group);
     if (world_now_ns(world) >= next_split_ns && directory->count < SHARDS) {
-        assert_true(node_shard_split(node, directory->count, directory->count * 4096, UNHEARD_COOKIE, why));
+        assert_true(copy_split(node, directory->count, directory->count * 4096, UNHEARD_COOKIE));
         next_split_ns += 3 * NS_PER_S;
     }
     if (directory->count > 1 && node_shard(node, directory->count - 1)->split.phase == SPLIT_DIVIDED)

@@ -16,7 +16,7 @@ static inline void make_shard(void)
 {
     split_first();
     pass(3000);
-    assert_true(directory_is_sharded(node_directory(node_at(1))));
+    assert_true(knows_first_shard(1));
 }
 
 /* Messages travel one hop. Those to the node `late` stay on their way; 0: there is no such node. */

@@ -3,6 +3,7 @@
 #include "front/resp/listen/listen_nodes_test.h"
 #include "front/resp/listen/listen_vouch.h"
 #include "node/node_balance.h"
+#include "testing/copy_split_testing.h"
 
 enum { SLOT_OF_A = 15495 };
 
@@ -25,7 +26,7 @@ static void the_first_shard_is_written_before_a_follower_hears_of_it(void **stat
     write_without_third("SET k new");
     pass(2000);
     assert_false(node_hosts(node_at(3), directory_slot_owner(node_directory(node_at(3)), 0)));
-    ask(cache, "GET k", ALL_INVALIDATED " $3 new");
+    ask(cache, "GET k", INVALIDATED("k") " " ALL_INVALIDATED " $3 new");
 }
 
 static void a_group_is_created_at_other_nodes(void **state)
@@ -122,10 +123,17 @@ static void tracking_begins_while_a_new_copy_catches_up(void **state)
     ask(cache, "GET a:k", ">2 $10 invalidate ?1 $3 a:k $3 new");
 }
 
+/* Splits the group that has all slots by a copy. */
+static void give_birth_to_heir(void)
+{
+    uint32_t parent = directory_slot_owner(node_directory(node_at(1)), 0);
+    assert_true(copy_split(node_at(1), parent, parent != 0 ? SLOT_COUNT / 2 : 0, UNHEARD));
+}
+
 /* Node 3 hears no more of `default` once the heir is reserved, so the other members fill its copy of the heir. */
 static void split_while_the_parent_lags_at_third(void)
 {
-    split_first();
+    give_birth_to_heir();
     for (int ms = 0; node_directory(node_at(3))->count == 0; ms++) {
         assert_true(ms < 5000);
         hop();
@@ -169,19 +177,11 @@ static bool is_of_group_for_third(struct bench *network, const struct header *he
     return network->receiver == 3 && header->group == network->word;
 }
 
-/* A split by copying, as below level 11. */
-static void give_birth_to_heir(void)
-{
-    char why[NODE_WHY_SIZE];
-    uint32_t parent = directory_slot_owner(node_directory(node_at(1)), 0);
-    assert_true(node_shard_split(node_at(1), parent, SLOT_COUNT / 2, UNHEARD, why));
-}
-
 /* Returns a cache at node 3 that has read the key a. Then the key is written, and node 3 hears no more of its shard. */
-static struct connection *cache_behind_a_write(const char *mode)
+static struct connection *cache_behind_a_write(void (*make_shard)(void), const char *mode)
 {
     struct connection *cache = connect_to(3);
-    split_first();
+    make_shard();
     pass(3000);
     ask(cache, "HELLO 3", "*");
     ask(cache, mode, "+OK");
@@ -205,7 +205,7 @@ static void a_line_to_an_heir_overtakes_the_line_to_its_parent(void **state)
 {
     (void)state;
     make_third_follow();
-    struct connection *cache = cache_behind_a_write("CLIENT TRACKING on");
+    struct connection *cache = cache_behind_a_write(give_birth_to_heir, "CLIENT TRACKING on");
     give_birth_to_heir();
     await_new_owner_of_a();
     ask(cache, "GET a", ALL_INVALIDATED " $3 new");
@@ -214,7 +214,7 @@ static void a_line_to_an_heir_overtakes_the_line_to_its_parent(void **state)
 
 static void a_receiver_overtakes_its_giver(const char *mode, const char *expected)
 {
-    struct connection *cache = cache_behind_a_write(mode);
+    struct connection *cache = cache_behind_a_write(split_first, mode);
     send_to(writer, "SHARD.SPLIT shard-1");
     await_new_owner_of_a();
     ask(cache, "GET a", expected);
@@ -250,7 +250,7 @@ static void the_directory_overtakes_both_shards(void **state)
 {
     (void)state;
     make_third_follow();
-    struct connection *cache = cache_behind_a_write("CLIENT TRACKING on");
+    struct connection *cache = cache_behind_a_write(split_first, "CLIENT TRACKING on");
     bench->lose = is_of_shard_for_third;
     send_to(writer, "SHARD.SPLIT shard-1");
     await_new_owner_of_a();
@@ -290,7 +290,7 @@ static void an_heir_is_born_while_it_has_a_stand_in(void **state)
 {
     enum { HEIR = 2 };
     (void)state;
-    split_first();
+    give_birth_to_heir();
     pass(3000);
     struct connection *cache = connect_cache();
     ask(cache, "READONLY;GET a", "+OK _");

@@ -131,7 +131,7 @@ static inline void make_third_follow(void)
 static inline void split_without_third(void)
 {
     split_first();
-    for (int ms = 0; !directory_is_sharded(node_directory(node_at(1))); ms++) {
+    for (int ms = 0; !knows_first_shard(1); ms++) {
         assert_true(ms < 5000);
         pass_without_third(1);
     }

@@ -214,14 +214,13 @@ static void a_monitor_does_not_wait_for_ever(void **state)
 static void a_monitor_misses_nothing_of_a_later_split_that_its_node_hears_of_late(void **state)
 {
     (void)state;
-    char why[NODE_WHY_SIZE];
     make_third_follow();
     split_first();
     pass(3000);
     monitor = connect_to(3);
     ask(monitor, "MONITOR", "+OK");
     uint32_t parent = front_group_of_key(fronts[1], span_string("k"));
-    assert_true(node_shard_split(node_at(1), parent, slot_of_key(span_string("k")), UNHEARD, why));
+    split_at(parent, slot_of_key(span_string("k")));
     for (int ms = 0; front_group_of_key(fronts[1], span_string("k")) == parent; ms++) {
         assert_true(ms < 5000);
         pass_without_third(1);

@@ -54,7 +54,7 @@ static void caches_and_monitors_do_not_cost_the_subscribers_anything(void **stat
     write_without_third("SET k new");
     pass(2000);
     hears(subscriber, EVENT("k"));
-    ask(cache, "GET k", ALL_INVALIDATED "* $3 new");
+    ask(cache, "GET k", ">2 $10 invalidate ?1 $1 k " ALL_INVALIDATED "* $3 new");
     assert_false(connection_closing(subscriber) || connection_closing(monitor));
 }
 
@@ -62,13 +62,12 @@ static void caches_and_monitors_do_not_cost_the_subscribers_anything(void **stat
 static void a_follower_hears_of_two_splits_at_once(void **state)
 {
     (void)state;
-    char why[NODE_WHY_SIZE];
     make_third_follow();
     struct connection *subscriber = subscribe();
     split_without_third();
     pass_without_third(100);
     uint32_t first = owner_at_first(0), slot = slot_of_key(span_string("k"));
-    assert_true(node_shard_split(node_at(1), first, slot, UNHEARD, why));
+    split_at(first, slot);
     for (int ms = 0; owner_at_first(slot) == first; ms++) {
         assert_true(ms < 5000);
         pass_without_third(1);

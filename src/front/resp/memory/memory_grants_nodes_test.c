@@ -1,7 +1,7 @@
 /* A group waits for memory that was granted to another group, at three whole nodes. */
 #include "front/resp/groups/groups_nodes_test.h"
 #include "node/memory/memory_internal.h"
-#include "node/shard/shard_internal.h"
+#include "testing/copy_split_testing.h"
 
 static bool cuts_off_third(struct bench *network, const struct header *header)
 {
@@ -69,7 +69,7 @@ static void a_group_is_not_full_while_a_lower_grant_does_not_reach_the_leader(vo
     write_waits_until_the_network_heals(client, true);
 }
 
-static void a_group_is_not_full_while_a_twin_has_the_unused_memory(void **state)
+static void a_group_is_not_full_while_a_new_shard_has_the_unused_memory(void **state)
 {
     (void)state;
     struct connection *client = create_group_without_memory();
@@ -80,33 +80,6 @@ static void a_group_is_not_full_while_a_twin_has_the_unused_memory(void **state)
     }
     bench->lose = cuts_off_third;
     write_waits_until_the_network_heals(client, false);
-}
-
-/* While it is held, nodes 1 and 2 do not say that their twins are ready. They take `default` for one that still drops
- * keys. */
-static void hold_split(bool is_held)
-{
-    static const struct kv_shard shedding = {.sheds = true};
-    for (uint32_t id = 1; id <= 2; id++)
-        splitting_of(node_member_of(node_at(id), 0))->shard = is_held ? &shedding : node_shard(node_at(id), 0);
-}
-
-static void a_group_is_not_full_while_a_twin_has_yet_to_execute_the_lower_grant(void **state)
-{
-    (void)state;
-    struct connection *client = create_group_without_memory();
-    hold_split(true);
-    split_first();
-    pass(500);
-    struct member *twin = node_at(3)->members[2];
-    assert_true(member_is_twin(twin));
-    splitting_of(twin)->rest_ns = splitting_of(twin)->piece_ns = INT64_MAX;
-    write_waits(client);
-    assert_true(twin->memory->bound > node_member_of(node_at(3), 0)->memory->bound);
-    splitting_of(twin)->rest_ns = splitting_of(twin)->piece_ns = 0;
-    write_succeeds(client);
-    hold_split(false);
-    pass(5000);
 }
 
 /* Node 3 takes the checkpoint for asked already, so none begins. */
@@ -343,6 +316,15 @@ static void a_node_does_not_take_back_its_answer_before_a_quorum_has_answered(vo
     hears(other, ":800001");
 }
 
+/* While it is held, nodes 1 and 2 do not say that their twins are ready. They take `default` for one that still drops
+ * keys. */
+static void hold_split(bool is_held)
+{
+    static const struct kv_shard shedding = {.sheds = true};
+    for (uint32_t id = 1; id <= 2; id++)
+        splitting_of(node_member_of(node_at(id), 0))->shard = is_held ? &shedding : node_shard(node_at(id), 0);
+}
+
 static bool keeps_heir_from_third(struct bench *network, const struct header *header)
 {
     return cuts_off_third(network, header) && header->group == 2;
@@ -353,7 +335,7 @@ static void a_group_is_not_full_while_a_twin_is_behind_a_finished_split(void **s
     (void)state;
     struct connection *client = create_group_without_memory();
     hold_split(true);
-    split_first();
+    assert_true(copy_split(node_at(1), 0, 0, UNHEARD));
     bench->lose = keeps_heir_from_third;
     pass(500);
     struct member *twin = node_at(3)->members[2];
@@ -697,8 +679,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_group_is_not_full_while_the_group_with_unused_memory_has_no_leader, tear_down),
         cmocka_unit_test_teardown(a_group_is_not_full_while_a_lower_grant_does_not_reach_the_leader, tear_down),
-        cmocka_unit_test_teardown(a_group_is_not_full_while_a_twin_has_the_unused_memory, tear_down),
-        cmocka_unit_test_teardown(a_group_is_not_full_while_a_twin_has_yet_to_execute_the_lower_grant, tear_down),
+        cmocka_unit_test_teardown(a_group_is_not_full_while_a_new_shard_has_the_unused_memory, tear_down),
         cmocka_unit_test_teardown(a_group_is_not_full_while_the_checkpoint_that_frees_memory_is_pending, tear_down),
         cmocka_unit_test_teardown(a_group_whose_want_was_granted_still_gives_up_unused_memory, tear_down),
         cmocka_unit_test_teardown(a_group_does_not_grow_ahead_into_memory_that_another_waits_for, tear_down),

@@ -262,30 +262,6 @@ static void a_new_shard_that_gets_no_slot_holds_nothing_up(void **state)
     expect_working_cluster(admin);
 }
 
-static void below_the_level_of_transfers_a_split_copies_the_shard_or_is_refused(void **state)
-{
-    (void)state;
-    prepare(0);
-    for (uint32_t id = 1; id <= NODES; id++) {
-        bench_machine(bench, id)->options.holds_level = true;
-        start(id, true);
-        node_at(id)->members[0]->sessions.level = LEVEL_TRANSFERS - 1;
-        node_at(id)->identity.birth_level = node_at(id)->identity.level = LEVEL_TRANSFERS - 1;
-    }
-    bench_connect(bench, 1, 2);
-    join_third();
-    struct connection *admin = connect_to(1);
-    ask(admin, "MSET a 1 b 2;SHARD.SPLIT INTO 2", "+OK +OK");
-    pass(6000);
-    assert_int_equal(node_directory(node_at(1))->shard_count, 2);
-    assert_int_equal(node_directory(node_at(1))->latest_transfer, 0);
-    ask(admin, "MGET a b", "\\*2 $1 1 $1 2");
-    fill_nodes(admin);
-    ask(admin, "SHARD.SPLIT shard-2", "+OK");
-    pass(3000);
-    ask(admin, "SHARD.STATUS", "*pending :0 *cannot split*");
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -300,7 +276,6 @@ int main(void)
         cmocka_unit_test_teardown(a_first_split_leaves_a_slot_that_does_not_fit_twice, tear_down),
         cmocka_unit_test_teardown(a_first_split_without_room_holds_nothing_up_and_can_be_cancelled, tear_down),
         cmocka_unit_test_teardown(a_new_shard_that_gets_no_slot_holds_nothing_up, tear_down),
-        cmocka_unit_test_teardown(below_the_level_of_transfers_a_split_copies_the_shard_or_is_refused, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

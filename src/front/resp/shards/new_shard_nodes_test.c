@@ -2,6 +2,7 @@
 #include "front/resp/groups/groups_nodes_test.h"
 #include "node/node_members.h"
 #include "node/remote/remote_internal.h"
+#include "testing/copy_split_testing.h"
 
 /* Returns a client of a node that has not yet learnt of the first split. `default` refuses its SCRIPT FLUSH, which the
  * node then repeats as a transaction. */
@@ -12,8 +13,8 @@ static struct connection *connect_behind_first_split(void)
     uint32_t leader = node_group_leader(node_at(1), 0), follower = leader % NODES + 1;
     struct connection *client = connect_to(follower);
     ask(client, "SCRIPT FLUSH", "+OK"); /* so the front knows the level */
-    assert_true(node_shard_split(node_at(leader), 0, 0, UNHEARD, why));
-    for (int hops = 0; !directory_is_sharded(node_directory(node_at(leader))); hops++) {
+    assert_true(node_transfer_split(node_at(leader), 0, 0, UNHEARD, why));
+    for (int hops = 0; !knows_first_shard(leader); hops++) {
         assert_true(hops < 1000);
         hop(follower);
     }
@@ -62,9 +63,9 @@ static void a_new_copy_of_a_shard_repeats_no_message_from_before_the_split(void 
     ask(publisher, "PUBLISH c old", ":1");
     hears(subscriber, "?3 $7 message $1 c $3 old");
     bench->lose = is_told_to_guest;
-    make_shard();
-    assert_true(
-        node_shard_split(node_at(1), directory_slot_owner(node_directory(node_at(1)), 0), SLOT_OF_A, UNHEARD, why));
+    assert_true(copy_split(node_at(1), 0, 0, UNHEARD));
+    pass(3000);
+    assert_true(copy_split(node_at(1), directory_slot_owner(node_directory(node_at(1)), 0), SLOT_OF_A, UNHEARD));
     pass(3000);
     uint32_t shard = directory_slot_owner(node_directory(node_at(3)), SLOT_OF_A);
     ask(publisher, "EVAL \"return redis.call('PUBLISH','c','new')\" 1 a", ":0");

@@ -23,15 +23,6 @@ static bool exclude_rivals(struct shard_request *request)
            shard_refuse(request, SHARD_NO_MEMORY);
 }
 
-static bool has_transfers(struct shard_request *request)
-{
-    return request->cluster.goals.transfers ||
-           shard_refuse(
-               request,
-               "ERR that needs level %d; upgrade all nodes, and run `lockstep level raise` if one of them holds the level back",
-               LEVEL_TRANSFERS);
-}
-
 static bool is_halted(const struct placement_cluster *cluster)
 {
     return cluster->goals.halted && placement_is_halfway(&cluster->groups[0]);
@@ -104,7 +95,7 @@ bool shard_split(struct shard_request *request)
     for (uint32_t slot = shard->first_slot; slot < shard->end_slot && good; slot++)
         good = !placement_is_cut(&cluster->goals.cuts, slot) || shard_put(request, GOAL_CUT, slot, "1", 1);
     return good && shard_put(request, GOAL_SPLIT_MARK, 0, "1", 1) &&
-           (!cluster->goals.transfers || shard_put_number(request, GOAL_SETTING, BALANCE_MIN_SHARDS, total));
+           shard_put_number(request, GOAL_SETTING, BALANCE_MIN_SHARDS, total);
 }
 
 /* ---- merges ---- */
@@ -184,8 +175,6 @@ static void judge_step(void *context, const struct placement_group *group, const
 bool shard_merge(struct shard_request *request)
 {
     struct placement_cluster *cluster = &request->cluster;
-    if (!has_transfers(request))
-        return false;
     if (is_halted(cluster))
         return refuse_as_halted(request);
     if (cluster->groups[0].kind == PLACEMENT_UNSHARDED)
@@ -255,7 +244,7 @@ bool shard_together(struct shard_request *request)
         return shard_refuse(request, "ERR syntax error; it is SHARD.TOGETHER prefix [DRYRUN]");
     if (is_halted(&request->cluster))
         return refuse_as_halted(request);
-    if (!has_transfers(request) || !may_be_prefix(request, bytes) || !fits_among_others(request, bytes))
+    if (!may_be_prefix(request, bytes) || !fits_among_others(request, bytes))
         return false;
     const struct directory_group *owner = directory_owner(directory, bytes),
                                  *shard = directory_prefix_shard(directory, &prefix);
@@ -282,7 +271,7 @@ bool shard_apart(struct shard_request *request)
 {
     const struct span bytes = call_argument(request->call, 1);
     const struct key_prefix prefix = key_prefix_of(bytes);
-    if (!has_transfers(request) || !may_be_prefix(request, bytes) || !exclude_rivals(request))
+    if (!may_be_prefix(request, bytes) || !exclude_rivals(request))
         return false;
     const struct directory_group *shard = directory_prefix_shard(node_directory(request->node), &prefix);
     if (shard == NULL && !is_stored(request->node, (struct goal_entry){GOAL_GATHER, goal_number_of(bytes), bytes}))

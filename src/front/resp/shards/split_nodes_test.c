@@ -2,20 +2,24 @@
 #include "front/resp/core/front_errand.h"
 #include "front/resp/handover/handover.h"
 #include "front/resp/listen/listen_nodes_test.h"
-#include "node/shard/shard_internal.h"
+#include "testing/copy_split_testing.h"
 
 enum { PARENT = 1, HEIR = 2, HEIR_SLOT = 8192 }; /* "a" is above that slot, and "b" below */
 
 static void split_parent(void)
 {
-    char why[NODE_WHY_SIZE];
-    assert_true(node_shard_split(node_at(1), PARENT, HEIR_SLOT, UNHEARD, why));
+    split_at(PARENT, HEIR_SLOT);
+}
+
+static void split_by_copy(uint32_t parent, uint32_t first_slot)
+{
+    assert_true(copy_split(node_at(1), parent, first_slot, UNHEARD));
 }
 
 static bool lists_heir(uint32_t id)
 {
     const struct directory_group *heir = directory_find_number(node_directory(node_at(id)), HEIR);
-    return heir != NULL && heir->shard.standing == SHARD_LISTED;
+    return heir != NULL && heir->shard.standing == SHARD_LISTED && heir->shard.first_slot == HEIR_SLOT;
 }
 
 static void a_waiting_move_reaches_a_destination_that_goes_to_the_heir(void **state)
@@ -49,13 +53,13 @@ static void requests_do_not_stay_with_a_twin_that_is_late(void **state)
 {
     (void)state;
     struct connection *early = connect_to(3), *pops = connect_to(3), *late = connect_to(3);
-    split_first();
+    split_by_copy(0, 0);
     pass(3000);
     ask(writer, "SETRANGE b 200000 x", ":200001");
     bench_machine(bench, 3)->options.memory_bytes = node_data_bytes(node_at(3)) / 10 * 24;
     bench->word = HEIR;
     bench->lose = is_for_copy_or_directory_at_third;
-    split_parent();
+    split_by_copy(PARENT, HEIR_SLOT);
     for (int waits = 0; !lists_heir(1); waits++) {
         assert_true(waits < 100);
         pass(100);
@@ -85,7 +89,7 @@ static void requests_do_not_stay_with_a_twin_that_is_late(void **state)
 static void a_late_word_to_divide_leaves_the_view_as_it_is(void **state)
 {
     (void)state;
-    split_first();
+    split_by_copy(0, 0);
     pass(3000);
     plan(PARENT, 2);
     pass(3000);
@@ -119,7 +123,7 @@ static void a_node_that_has_found_the_first_shard_stays_sharded(void **state)
     bench_machine(bench, 3)->options.memory_bytes = node_data_bytes(node_at(3)) / 10 * 24;
     bench->word = FIRST;
     bench->lose = is_of_group;
-    split_first();
+    split_by_copy(0, 0);
     pass(5000);
     assert_int_equal(node_shard(node_at(3), 0)->split.phase, SPLIT_DIVIDED);
     assert_true(member_is_twin(node_member_of(node_at(3), FIRST)));
@@ -588,6 +592,12 @@ static void slot_stats_count_the_keys_of_every_shard(void **state)
     (void)state;
     fronts[1]->options.client_mode = CLIENT_MODE_BOTH;
     make_two_shards();
+    for (uint32_t shard = PARENT; shard <= HEIR; shard++) { /* a node tells of the slots of the shards that it leads */
+        char why[NODE_WHY_SIZE];
+        const struct member_plan led_by_1 = {shard, {1, 2, 3}, NODES, .k = PLAN_K_KEPT, .first = 1};
+        assert_true(node_plan(node_at(1), &led_by_1, UNHEARD, why));
+    }
+    pass(2000);
     ask(writer, "SET a 1;SET b 1", "+OK +OK");
     ask(writer, "CLUSTER SLOT-STATS ORDERBY key-count LIMIT 2",
         "\\*2 \\*2 :3300 \\*2 $9 key-count :1 \\*2 :15495 \\*2 $9 key-count :1");

@@ -8,6 +8,7 @@
 #include "node/node_ports.h"
 #include "node/node_transfers.h"
 #include "service/kv/transfer/transfer_rules.h"
+#include "testing/copy_split_testing.h"
 
 enum { MIDDLE = 8192, KEYS = 60, SLICE_BYTES = 150, TEXT_SIZE = 200 };
 
@@ -589,16 +590,16 @@ static void a_session_does_not_read_a_giver_from_before_the_transfer(void **stat
     hears(session, *state == NULL ? "+OK +OK $3 new" : "+OK +OK $3 old");
 }
 
-/* Below the level of transfers, a twin takes the keys. */
+/* In a split by a copy, a twin takes the keys. */
 static void a_session_does_not_read_a_parent_from_before_its_split(void **state)
 {
     struct connection *session = connect_to(3);
-    char text[TEXT_SIZE], why[NODE_WHY_SIZE];
-    split_first();
+    char text[TEXT_SIZE];
+    assert_true(copy_split(node_at(1), 0, 0, UNHEARD));
     pass(3000);
     bench->word = owner_of("a");
     bench->lose = is_for_copy_at_third;
-    assert_true(node_shard_split(node_at(1), owner_of("a"), MIDDLE, UNHEARD, why));
+    assert_true(copy_split(node_at(1), owner_of("a"), MIDDLE, UNHEARD));
     for (int waits = 0; directory_slot_owner(directory_at(3), MIDDLE) == bench->word; waits++) {
         assert_true(waits < 200);
         pass(100);
