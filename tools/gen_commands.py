@@ -21,6 +21,7 @@ TITLES = {"connection": "Connections", "server": "Server", "string": "Strings", 
           "sorted_set": "Sorted sets", "geo": "Geospatial indexes", "stream": "Streams", "bitmap": "Bitmaps",
           "hyperloglog": "HyperLogLog", "scripting": "Scripts and functions", "pubsub": "Publish and subscribe",
           "locks": "Locks", "queues": "Queues"}
+UNLISTED = {"GROUP.SPLIT"}  # for tests and scenarios, which need an exact slot; operators have SHARD.SPLIT
 
 
 def included(match: re.Match[str]) -> str:
@@ -93,7 +94,7 @@ def table(listed):
     for group in TITLES:
         out += ["## " + TITLES[group], "", "| " + " | ".join(head) + " |", "|---" * len(head) + "|"]
         for entry in listed:
-            if entry["group"] == "GROUP_" + group.upper():
+            if entry["group"] == "GROUP_" + group.upper() and entry["name"] not in UNLISTED:
                 out.append("| `%s` | %s | %s | %s | %s | %s | %s | %s |" % (
                     entry["name"], text_of(entry["summary"]), entry["kind"].lower(), arguments(entry), keys(entry),
                     flags(entry), text_of(entry["complexity"]), text_of(entry["since"])))
