@@ -67,7 +67,7 @@ def a_lone_server(cluster):
     for count, nodes in (1, (1, 2, 3)), (3, (1,)):
         restored = os.path.join(cluster.root, f"restored-{count}")
         run("restore", backup, "--data", restored, "--nodes", str(count))
-        refuses(cluster, os.path.join(restored, "node-1"), 1, "--peers", *peers(cluster.first_port, *nodes))
+        refuses(cluster, os.path.join(restored, "node-1"), 1, "--peers", *peers(cluster.first_port + 5, *nodes))
 
 
 def changed_members(cluster):

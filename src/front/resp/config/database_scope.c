@@ -2,7 +2,8 @@
 #include "front/resp/config/config_state.h"
 #include "service/kv/tx/tx_words.h"
 
-/* The first release promises that FLUSHALL leaves the other groups alone, and no upgrade may take that back. */
+/* The level at which a cluster began is its only record that its programs may count on FLUSHALL sparing the other
+ * groups. Only its operator may end that. */
 bool front_covers_all_groups(const struct front *front)
 {
     return config_of(front)->scope == SCOPE_BY_BIRTH ? node_birth_level(front->node) >= LEVEL_TYPES
