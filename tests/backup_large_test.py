@@ -1,15 +1,13 @@
 #!/usr/bin/python3
 # test: extra
 """`restore` and `recover` keep commands that are larger than the default limit, if the cluster had a higher one."""
-import os
 import subprocess
-import tarfile
 
 from backup_test import Site, ask, tried
+from cold_upgrade_test import unpacked
 from gateway_cluster import connect, run
-from old_data_test import PORT
 from support.cluster import Cluster
-from support.program import PROGRAM, SOURCE
+from support.program import PROGRAM
 from support.waiting import make_nodes_patient
 
 SIZE = 67 << 20
@@ -22,24 +20,10 @@ def execute(*words: str) -> "subprocess.CompletedProcess[str]":
 
 
 def below_level_7(site: Site) -> None:
-    """Nothing in such a log states the limit."""
-    folder = site.folder()
-    with tarfile.open(os.path.join(SOURCE, "tests", "stored", "format-5.tar.xz")) as archive:
-        archive.extractall(folder)
-    data = folder + "/raft/data"
-    peers = ",".join(f"{n + 1}=127.0.0.1:{PORT + 10000 + n}" for n in range(3))
-    nodes = [site.start("server", "--id", str(n + 1), "--listen", f"127.0.0.1:{PORT + n}", "--peers", peers,
-                        "--data", f"{data}/node-{n + 1}", "--hold-level", *HIGHER) for n in range(3)]
-    assert ask(PORT, "SETRANGE", "large", SIZE - 1, "x") == SIZE
-    ask(PORT, "GET", "order:1")
-    site.save(PORT)
-    with connect(PORT) as client:
-        assert client.pipeline().rename("large", "order:large").execute() == [True]
-    site.save(PORT)
-    for node in nodes:
-        node.kill()
-    survivors = [f"{data}/node-{n + 1}" for n in range(3)]
-    for command in ("restore", site.file), ("recover", *survivors, "--former-nodes", "1,2,3"):
+    """Nothing in such a log states the limit. In the sample, a transaction has renamed the large value."""
+    root = site.enter_context(unpacked("large-6.tar.xz", "raft"))
+    survivors = [f"{root}/data/node-{n + 1}" for n in range(3)]
+    for command in ("restore", f"{root}/backup"), ("recover", *survivors, "--former-nodes", "1,2,3"):
         new = site.folder()
         low = execute(*command, "--data", site.folder(), "--nodes", "1")
         assert low.returncode == 0 and WARNING in low.stdout + low.stderr, low

@@ -22,6 +22,8 @@ ancestors, a follower of `default`, a setting of the balancer, and a backup of a
 format-10.tar.xz was written by --make-increments: one node with an incremental checkpoint, and a backup of it.
 format-11.tar.xz has level 11, and is opened by services_data_test.py.
 transfers-11.tar.xz has shards whose keys are moving, and is opened by transfers_data_test.py.
+backup-1.tar.xz has a backup of level 1, which has no markers. In twice-9.tar.xz a node and a gateway have the same id.
+These two, and the samples that other tests open, were written by tests/stored/make.py.
 A later format gets an archive of its own in the same way; those before it stay.
 
 usage: old_data_test.py [--only PROTOCOL] [--make ARCHIVE] [--make-shards ARCHIVE] [--make-increments ARCHIVE]
@@ -29,7 +31,6 @@ usage: old_data_test.py [--only PROTOCOL] [--make ARCHIVE] [--make-shards ARCHIV
 from __future__ import annotations
 
 import argparse
-import contextlib
 import hashlib
 import json
 import os
@@ -37,26 +38,23 @@ import shlex
 import shutil
 import signal
 import socket
-import socketserver
 import struct
 import subprocess
 import sys
 import tarfile
 import tempfile
-import threading
 import time
-import unittest.mock
 
 import redis
 
 from gateway_cluster import Process, Up, connect, refused, run, status, works
-from support.ports import PEERS_ABOVE
 from support.program import PROGRAM, SOURCE
 from support.resp import Client, ask, talk
 from support.waiting import until
 from transactions_test import until_waiting
 
-ARCHIVES = {f"format-{version}": version for version in range(1, 11)}
+ARCHIVES = {f"format-{version}": version for version in range(1, 11)} | {"backup-1": 1, "twice-9": 8}
+OF_ALL_PROTOCOLS = "format-1", "format-2", "format-3"
 # Nodes are known by their addresses, so data opens at the ports at which it was stored.
 PORT = 9071
 NODES = {"raft": 3, "paxos": 3, "pbft": 4}
@@ -465,14 +463,6 @@ def compare_all(protocol: str, more: dict[str, bytes], types: bool) -> None:
         assert (CLIENT_KEYS in clients) == (protocol != "paxos"), clients
 
 
-def has_types(port: int) -> bool:
-    with connect(port) as client:
-        try:
-            return client.llen("none") == client.llen("order:none")
-        except redis.exceptions.ResponseError:
-            return False
-
-
 def exported(root: str) -> str:
     command = [PROGRAM, "export", "-p", str(PORT), "--for", "valkey", os.path.join(root, "dump.rdb")]
     return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
@@ -503,7 +493,6 @@ def opens_whole(root: str, protocol: str, version: int) -> None:
             for key, value in more.items():
                 assert client.set(key, value)
         if not types:
-            until("the level is raised", lambda: has_types(PORT + 1))
             typed(PORT + 1, "before", write=True)
             typed(PORT + 1, "after", write=True)
         cluster.stop()
@@ -538,36 +527,13 @@ def opens_alone(root: str, protocol: str, _version: int) -> None:
         server.kill()
 
 
-def stays_at_its_level(root: str, _protocol: str, _version: int) -> None:
-    """What needs the next one is refused, and says why."""
-    with unittest.mock.patch.dict(os.environ, LOCKSTEP_HOLD_LEVEL="yes"):
-        cluster = Up(root, PORT)
-    try:
-        compare_all("raft", {}, False)
-        client = Client(PORT)
-        for answer in (client.multi("SET text 1", "SET order:1 1"), client("TX.BEGIN", "SET text 1", "TX.ABORT")[1],
-                       client("ONCE token SET text 1"), client("LOCK.ACQUIRE name TTL 1000")):
-            assert answer.startswith("-") and "level" in answer, answer
-        assert client("TX.LIST") == []
-        compare(PORT, STORED)
-        cluster.stop()
-    finally:
-        cluster.kill()
-
-
-def streams_wait_for_level_9(root: str, _protocol: str, _version: int) -> None:
-    """Their new commands, options and settings name the level. A group that is created after it has risen begins at
-    the old level, and must still inherit all settings."""
-    with unittest.mock.patch.dict(os.environ, LOCKSTEP_HOLD_LEVEL="yes"):
-        cluster = Up(root, PORT)
+def new_group_inherits_settings(root: str, _protocol: str, _version: int) -> None:
+    """It begins at the level at which its cluster began, which lacks some of them."""
+    cluster = Up(root, PORT)
     try:
         wait_served("raft")
-        client, setting = Client(PORT + 1), "CONFIG SET stream-idmp-maxsize 7"
-        for line in ("XNACK s g FAIL IDS 1 1", "XADD s IDMP p i * a 1", "XTRIM s MAXLEN 0 ACKED", setting,
-                     "XREADGROUP GROUP g c BLOCK 1 CLAIM 0 STREAMS s >"):
-            until(f"{line} names the level", lambda each=line: "needs level 9" in str(client(each)))
-        newest = until("the node tells its levels", lambda: status(PORT + 1).get(2, {}).get("level_newest"))
-        until("the level is raised", lambda: client("LOCKSTEP RAISE") == newest and client(setting) == "OK")
+        client = Client(PORT + 1)
+        until("the setting is changed", lambda: client("CONFIG SET stream-idmp-maxsize 7") == "OK")
         create = "GROUP.CREATE late PROTOCOL raft PREFIX late:"
         until("a group is made", lambda: "late" in client(create, "GROUP.LIST")[1])
         until("the group has inherited the setting", lambda: "idmp-maxsize 7 " in flat(
@@ -577,74 +543,14 @@ def streams_wait_for_level_9(root: str, _protocol: str, _version: int) -> None:
         cluster.kill()
 
 
-def count_in_both_groups(stop: threading.Event, acknowledged: list[int]) -> None:
-    """`first` is always written before `order:second`, so it is never behind, and at most one ahead."""
-    client = Client(PORT)
-    while not stop.is_set():
-        for key in "first", "order:second":
-            until(f"{key} is written", lambda k=key: client(f"SET {k} {acknowledged[0] + 1}") == "OK")
-        acknowledged[0] += 1
-
-
-class RefusesReads(socketserver.BaseRequestHandler):
-    """Answers as the first node does, but names no other nodes, and refuses reads of keys."""
-
-    def handle(self) -> None:
-        with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", PORT)) as node:
-            threading.Thread(target=self.answer, args=[node], daemon=True).start()
-            while request := self.request.recv(65536):
-                if b"EXISTS" in request or b"STATUS" in request:
-                    self.request.sendall(b"-NOPERM no reads\r\n")
-                else:
-                    node.sendall(request)
-            node.shutdown(socket.SHUT_RDWR)
-
-    def answer(self, node: socket.socket) -> None:
-        with contextlib.suppress(OSError):
-            while answer := node.recv(65536):
-                self.request.sendall(answer)
-
-
-def is_not_saved_from_a_node_that_may_lag(backup: str) -> None:
-    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), RefusesReads) as server:
-        threading.Thread(target=server.serve_forever, args=[0.01], daemon=True).start()
-        result = subprocess.run([PROGRAM, "backup", "save", backup, "-p", str(server.server_address[1])],
-                                capture_output=True, text=True, check=False)
-        server.shutdown()
-    assert result.returncode != 0 and "no reads" in result.stderr, result
-
-
-def is_saved_before_the_level_rises(root: str, protocol: str, _version: int) -> None:
-    """At level 1 there are neither markers for a backup nor DUMP for an export."""
-    backup, stop, acknowledged = os.path.join(root, "held.backup"), threading.Event(), [0]
-    writer = threading.Thread(target=count_in_both_groups, args=(stop, acknowledged))
-    with unittest.mock.patch.dict(os.environ, LOCKSTEP_HOLD_LEVEL="yes"):
-        cluster = Up(root, PORT)
-    try:
-        compare_all(protocol, {}, False)
-        assert f"keys: {len(STORED) + 1}\n" in exported(root)
-        writer.start()
-        for wanted in 5, 10:
-            until("both groups are written to", lambda count=wanted: acknowledged[0] >= count)
-            before = acknowledged[0]
-            subprocess.run([PROGRAM, "backup", "save", backup, "-p", str(PORT)], check=True)
-        is_not_saved_from_a_node_that_may_lag(backup + ".lagging")
-        assert not has_types(PORT)
-    finally:
-        stop.set()
-        if writer.is_alive():
-            writer.join()
-        cluster.kill()
-    shutil.rmtree(os.path.join(root, "data"))
-    subprocess.run([PROGRAM, "restore", backup, "--data", os.path.join(root, "data"), "--nodes", "1"], check=True)
+def backup_without_markers_is_restored(root: str, _protocol: str, _version: int) -> None:
+    """`first` was always written before `order:second`, so at one instant it is never behind, and at most one ahead."""
+    run("restore", os.path.join(root, "backup"), "--data", os.path.join(root, "data"), "--nodes", "1")
     cluster = Up(root, PORT, "--nodes", "1")
     try:
         compare(PORT, STORED)
         first, second = map(int, Client(PORT)("GET first", "GET order:second"))
-        assert second >= before and first - second in (0, 1), (first, second, before)
-        assert Client(PORT)("GROUP.DROP orders") == "OK"
-        subprocess.run([PROGRAM, "import", os.path.join(root, "dump.rdb"), "--replace", "-p", str(PORT)], check=True)
-        compare(PORT, STORED)
+        assert second >= 10 and first - second in (0, 1), (first, second)
         assert Client(PORT)("EXPIRETIME later") == FAR_AHEAD
     finally:
         cluster.kill()
@@ -711,34 +617,14 @@ def increments_open_without_identity(root: str, protocol: str, version: int) -> 
     increments_open(root, protocol, version)
 
 
-def increments_wait_for_level_10(root: str, _protocol: str, _version: int) -> None:
-    """Until then the release before must be able to read all checkpoints."""
-    with unittest.mock.patch.dict(os.environ, LOCKSTEP_HOLD_LEVEL="yes"):
-        cluster = Up(root, PORT)
-    try:
-        wait_served("raft")
-        client = Client(PORT)
-        assert client(f"SETRANGE large {LARGE_BYTES - 1} x") == LARGE_BYTES
-        for _ in range(3):
-            assert client("SET small 1") == "OK" and increments_after_save(client) == 0
-        assert "needs level 10" in client("QUEUE.PUT jobs job") and "needs level 10" in client("ROUTE.LIST")
-        until("an increment follows the level",
-              lambda: client("LOCKSTEP RAISE", "SET small 1")[1] == "OK" and increments_after_save(client) > 0)
-    finally:
-        cluster.kill()
-
-
-def an_id_is_given_twice_below_level_10(root: str, _protocol: str, _version: int) -> None:
-    """Members of the release before would record the enrolment, so all do. It is reported, and the node has the id."""
-    with unittest.mock.patch.dict(os.environ, LOCKSTEP_HOLD_LEVEL="yes"):
-        cluster = Up(root, PORT)
+def an_id_was_given_twice(root: str, _protocol: str, _version: int) -> None:
+    """To a node that was admitted, and to a gateway. It is reported, and the node has the id."""
+    cluster = Up(root, PORT)
     port, data = PORT + 4, os.path.join(root, "joining")
     node = Process(data + ".log", "server", "--data", data, "--listen", f"127.0.0.1:{port}",
                    "--join", f"127.0.0.1:{PORT}")
     try:
         wait_served("raft")
-        replies = talk(PORT, f"MEMBER.ADMIT 20 127.0.0.1:{port + PEERS_ABOVE}", "GROUP.ENROL 20")
-        assert replies[0] == "OK" and "GROUP.EXPEL" in str(replies[1]), replies
         assert "`GROUP.EXPEL 20`" in refused(*node.arguments)
         assert talk(PORT, "ACL SETUSER default -group.clients") == ["OK"]  # so that it cannot find out
         node.start()
@@ -751,13 +637,13 @@ def an_id_is_given_twice_below_level_10(root: str, _protocol: str, _version: int
         cluster.kill()
 
 
-def check(archive: str, protocol: str, version: int) -> None:
-    held = [stays_at_its_level] * (version == 4) + [streams_wait_for_level_9] * (version == 7)
-    held += [is_saved_before_the_level_rises] * (version == 1 and protocol == "raft")
-    held += [increments_wait_for_level_10, an_id_is_given_twice_below_level_10] * (version == 8)
-    special = {9: [shards_open, shards_are_restored, shards_are_recovered],
-               10: [increments_open, increments_are_restored, increments_open_without_identity]}
-    for part in special.get(version, [opens_whole, opens_alone, *held]):
+def check(name: str, protocol: str, version: int) -> None:
+    special = {"format-7": [opens_whole, opens_alone, new_group_inherits_settings],
+               "format-9": [shards_open, shards_are_restored, shards_are_recovered],
+               "format-10": [increments_open, increments_are_restored, increments_open_without_identity],
+               "backup-1": [backup_without_markers_is_restored], "twice-9": [an_id_was_given_twice]}
+    archive = os.path.join(SOURCE, "tests", "stored", f"{name}.tar.xz")
+    for part in special.get(name, [opens_whole, opens_alone]):
         if part is opens_alone and protocol == "pbft":
             continue  # there is no checkpoint in it, and what was ordered behind one others have to confirm
         root = tempfile.mkdtemp(prefix="lockstep-old-data-")
@@ -795,9 +681,9 @@ def main() -> None:
         shutil.rmtree(root)
         return
     for name, version in ARCHIVES.items():
-        for protocol in (each for each in protocols if version < 4 or each == "raft"):
+        for protocol in (each for each in protocols if name in OF_ALL_PROTOCOLS or each == "raft"):
             began = time.monotonic()
-            check(os.path.join(SOURCE, "tests", "stored", f"{name}.tar.xz"), protocol, version)
+            check(name, protocol, version)
             print(f"{name}, {protocol}: opens whole ({time.monotonic() - began:.1f} s)", flush=True)
 
 

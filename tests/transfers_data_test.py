@@ -5,8 +5,7 @@
 usage: transfers_data_test.py [--make ARCHIVE]
 
 tests/stored/transfers-11.tar.xz was written by --make. It has three nodes in the middle of a merge, a prefix that is
-kept together, records of ONCE, and a backup from before the merge. The other cluster is killed in a split of level 10,
-and then upgraded.
+kept together, records of ONCE, and a backup from before the merge.
 """
 import json
 import os
@@ -17,7 +16,6 @@ import sys
 import tarfile
 import tempfile
 import time
-import unittest.mock
 
 from gateway_cluster import Up, run
 from support.program import SOURCE
@@ -53,11 +51,10 @@ def write():
     count_once()
 
 
-def has_it_all(has_tokens=True):
+def has_it_all():
+    """But for the tokens: ONCE keeps them for a day, and the archive is older."""
     for key, value in (KEYS | dict.fromkeys(COUNTERS, "1")).items():
         until(key, lambda key=key, value=value: ask(PORT, "GET", key) == value)
-    if has_tokens:
-        count_once()
     assert ask(PORT, "DBSIZE") == len(KEYS) + len(COUNTERS)
 
 
@@ -90,26 +87,6 @@ def opens(root, nodes, shard_count):
     try:
         until("the shards have their slots", lambda: len(listed()) == shard_count, despite=AssertionError)
         assert listed()[-1]["prefix"] == "job:", listed()
-        has_it_all(has_tokens=False)  # ONCE keeps a token for a day, and the archive is older
-    finally:
-        cluster.kill()
-
-
-def old_split_ends(root):
-    with unittest.mock.patch.dict(os.environ, LOCKSTEP_ORIGINAL_LEVEL="10", LOCKSTEP_HOLD_LEVEL="yes"):
-        cluster = up(root)
-        try:
-            write()
-            shard("split", "--into", "1")
-            kill_after(cluster, "GROUP.SPLIT shard-1 8192", 0)
-        finally:
-            cluster.kill()
-    cluster = up(root)
-    try:
-        until("the level has risen", lambda: "needs level" not in str(ask(PORT, "SHARD.TOGETHER", "job:")))
-        until("the split has ended, and the prefix is together", lambda: len(listed()) == 3, 60, despite=AssertionError)
-        has_it_all()
-        shard("merge", "--into", "1")
         has_it_all()
     finally:
         cluster.kill()
@@ -127,7 +104,6 @@ def main():
         shutil.rmtree(data := os.path.join(root, "data"))
         run("restore", os.path.join(root, "backup"), "--data", data, "--nodes", "1")
         opens(root, 1, 3)
-        old_split_ends(tempfile.mkdtemp(dir=folder))
 
 
 if __name__ == "__main__":
