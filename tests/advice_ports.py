@@ -1,26 +1,8 @@
 """Cases of advice_test.py in which a port is open, but cannot serve its clients, or serves too many."""
-import pathlib
-
 from advice_site import PATIENCE_S
 from support.mqtt import PUBACK, Bare, is_serving
-from support.program import PROGRAM
 from support.waiting import until
 from watching_cluster import lockstep
-
-
-def a_gateway_is_older_than_shards(site):
-    """The old program is a copy of this one that tells no level, like the first release."""
-    one, _, _ = site.start(3, gateways=6)
-    gateway = site[6]
-    del gateway.options["log-size"]
-    gateway.configure(id=6, peers=one.options["peers"], vote=3)
-    old = gateway.folder / "old"
-    old.write_bytes(pathlib.Path(PROGRAM).read_bytes().replace(b"level_newest\0", b"level_hidden\0"))
-    old.chmod(0o755)
-    gateway.type("./old gateway $OPTIONS &")
-    site.listed.append(gateway)
-    until("it is split", lambda: lockstep("shard", "split", "--into", 2, "-a", one.address).returncode == 0, PATIENCE_S)
-    site.follow("old-gateway", "is installed")
 
 
 def groups_have_the_names_of_services(site):
@@ -80,6 +62,5 @@ def an_absent_session_collects_messages(site):
     device.close()
 
 
-PORT_CASES = [a_gateway_is_older_than_shards, groups_have_the_names_of_services, a_dns_port_has_no_names,
-              an_absent_session_collects_messages,
+PORT_CASES = [groups_have_the_names_of_services, a_dns_port_has_no_names, an_absent_session_collects_messages,
               other_ports_give_away_what_the_etcd_port_guards]

@@ -185,23 +185,23 @@ def a_long_queue_stays_in_its_shard(port):
     assert info(port, "{a}long")["ready"] == 1 and client("DEL {a}long") == 1
 
 
-def a_script_copies_neither_of_two_long_queues(cluster):
+def a_script_copies_neither_of_two_long_queues(cluster, one, two):
     """What travels is in the log of the shard that runs the script, and so passes between the nodes."""
     def logged():
         return sum(node.status()["counters"]["bytes_in"] for node in cluster.nodes)
     client = Client(cluster.ports[0])
-    client(*[("QUEUE.PUT", queue, body) for queue in ("{a}one", "{b}two") for body in ["job"] * 8 + [BALLAST] * 100])
+    client(*[("QUEUE.PUT", queue, body) for queue in (one, two) for body in ["job"] * 8 + [BALLAST] * 100])
     script = """local taken = redis.call('queue.poll', KEYS[1]) redis.call('queue.put', KEYS[2], taken[2])
         return redis.call('queue.ack', KEYS[1], taken[1])"""
-    for port, queue in itertools.product(cluster.ports, ("{a}one", "{b}two")):
+    for port, queue in itertools.product(cluster.ports, (one, two)):
         until("no node has yet to receive the queues", lambda: info(port, queue).get("added") == 108)
     before = logged()
-    for queues in ("{a}one", "{b}two"), ("{b}two", "{a}one"):
+    for queues in (one, two), (two, one):
         assert client(("EVAL", script, "2", *queues)) == "OK"
     assert logged() - before < 50 * len(BALLAST), logged() - before
-    for queue in "{a}one", "{b}two":
+    for queue in one, two:
         assert info(cluster.ports[0], queue).items() >= {"ready": 108, "leased": 0, "added": 109}.items()
-    assert client("DEL {a}one {b}two") == 2
+    assert client(("DEL", one, two)) == 2
 
 
 def a_long_queue_changes_no_answer_of_a_command_without_keys(port):
@@ -466,7 +466,11 @@ def main():
         a_message_waits_for_a_missing_function(cluster.ports[1])
         a_function_that_loops_costs_other_messages_no_attempt(cluster.nodes[1])
         a_long_queue_stays_in_its_shard(cluster.ports[0])
-        a_script_copies_neither_of_two_long_queues(cluster)
+        a_script_copies_neither_of_two_long_queues(cluster, "{a}one", "{b}two")
+        assert ask(cluster.ports[0], "GROUP.CREATE", "jobs", "PROTOCOL", "raft", "PREFIX", "jobs:") == "OK"
+        until("all serve the group", lambda: all(ask(port, "EXISTS", "jobs:one") == 0 for port in cluster.ports))
+        a_script_copies_neither_of_two_long_queues(cluster, "jobs:one", "{b}two")
+        assert ask(cluster.ports[0], "GROUP.DROP", "jobs") == "OK"
         a_long_queue_changes_no_answer_of_a_command_without_keys(cluster.ports[0])
         an_outbox_that_no_answer_can_hold_is_published_once(cluster)
         an_entry_that_the_broker_cannot_take_becomes_one_dead_letter(cluster)

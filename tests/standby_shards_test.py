@@ -3,13 +3,12 @@
 """A standby site whose replicas share the shards, on real nodes: the shares, a shard that is down, and promotion."""
 import os
 import subprocess
-import tarfile
 import tempfile
 import threading
 
 from support.cluster import Cluster, Node
 from support.ports import free_ports
-from support.program import PROGRAM, SOURCE
+from support.program import PROGRAM
 from support.replicas import Replica, groups_of, run, shown
 from support.resp import Client, ask
 from support.shards import slot_of
@@ -180,54 +179,12 @@ def check_promotion_while_keys_move(cluster):
     assert len(set(values)) == 1 and 0 < certain <= int(values[0]) <= written[0] + 1, (values, certain, written)
 
 
-def check_site_from_level_10(folder):
-    """Its replicas keep all shards when the level rises, until they are recorded again."""
-    with tarfile.open(os.path.join(SOURCE, "tests", "stored", "format-10.tar.xz")) as archive:
-        archive.extractall(folder)
-    cluster = Cluster(folder, "raft")
-    first = cluster.nodes[0]
-    first.data = os.path.join(folder, "raft", "data", "node-1")
-    first.command = lambda: ["server", "--data", first.data, "--listen", f"127.0.0.1:{first.port}", "--hold-level"]
-    try:
-        first.start()
-        until("it serves", lambda: ask(first.port, "SETRANGE", "big", str(4 << 20), "x") == (4 << 20) + 1)
-        assert run(first, "shard", "set", "copies", "1")[0] == 0
-        until("two shards", lambda: run(first, "shard", "split", "--into", "2")[0] == 0)
-        site = [Replica(cluster, number, "--site", "east") for number in (2, 3)]
-        assert ask(first.port, "CONFIG", "SET", "maxmemory", str(2 << 20)) == "OK"
-        until("the balancer knows", lambda: shown(first, "shard", "status")["nodes"][0]["capacity"] == 2 << 20)
-        status, text = run(first, "site", "switch", "east")
-        assert status == 1 and "would copy all shards" in text, text
-        assert ask(first.port, "CONFIG", "SET", "maxmemory", "0") == "OK"
-
-        until("the level rises", lambda: run(first, "level", "raise")[0] == 0)
-        until("four shards", lambda: run(first, "shard", "split", "--into", "4")[0] == 0)
-        write_all(first, 1)
-        until("both have all shards", lambda: all(share_of(node) == set(shards(first)) for node in site))
-        await_later_round(first, site)
-        site[0].kill()
-        status, text, data = recover(cluster, "alone", site[:1], "--at-point", former="1")
-        assert status == 0 and values_in(cluster, data) == ["1"] * len(KEYS), text
-        site[0].start()
-
-        for node in site:
-            words = ["MEMBER.ADMIT", str(node.number), node.peer_address, "REPLICA", "SITE", "east"]
-            until("it is recorded again", lambda words=words: ask(first.port, *words) == "OK")
-        await_shares(first, site)
-        status, text = run(first, "member", "remove", "3")
-        assert status == 0 and "warning" not in text and set(groups_of(site[0])) > set(shards(first)), text
-    finally:
-        cluster.end()
-
-
 def main():
     make_nodes_patient()
     with tempfile.TemporaryDirectory() as folder, Cluster(folder, "raft") as cluster:
         check_promotion_without_a_shard(cluster, check_shares(cluster))
     with tempfile.TemporaryDirectory() as folder, Cluster(folder, "raft") as cluster:
         check_promotion_while_keys_move(cluster)
-    with tempfile.TemporaryDirectory() as folder:
-        check_site_from_level_10(folder)
 
 
 if __name__ == "__main__":

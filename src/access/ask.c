@@ -90,11 +90,6 @@ static bool reaches(const struct access *access, const struct ask *ask)
     return (ask->visits ? node_visit_group : node_reach_group)(access->node, ask->group);
 }
 
-static bool has_level(struct access *access, const struct ask *ask)
-{
-    return ask->level == 0 || known_group_has_level(access, ask->group, ask->level);
-}
-
 static bool has_room(const struct access *access, const struct open_ask *open)
 {
     return node_request_room(access->node, open->ask.group, open->ask.read && !open->deferred);
@@ -124,7 +119,7 @@ bool ask_begin(struct access *access, const struct ask *ask)
     *open = (struct open_ask){.ask = *ask, .patience = await_begin(access, timeout_ns), .repeats = true};
     memcpy(open->command, ask->command.data, ask->command.size);
     open->ask.command.data = open->command;
-    if (!reaches(access, ask) || !has_level(access, ask) || !has_room(access, open) || !is_admitted(access, ask)) {
+    if (!reaches(access, ask) || !has_room(access, open) || !is_admitted(access, ask)) {
         enqueue(&access->asks, open);
     } else if (hand_in(access, open, NULL) != NULL) {
         heap_free(access->heap, open);
@@ -240,15 +235,12 @@ static void go_on(struct access *access, struct open_ask *open)
         enqueue(&access->asks, open);
     } else if (open->patience.again_ns > access->now_ns) {
         enqueue(&access->asks, open);
-    } else if (has_level(access, &open->ask) && has_room(access, open)) {
+    } else if (has_room(access, open)) {
         error = hand_in(access, open, open->deferred ? &open->patience : NULL);
     } else if (!late) {
         enqueue(&access->asks, open);
-    } else if (has_level(access, &open->ask)) {
-        error = "TRYAGAIN the group had too many unanswered requests until the deadline; nothing was executed";
     } else {
-        error = "TRYAGAIN this needs a newer level, which a group takes when all its members are upgraded and "
-                "connected; nothing was executed";
+        error = "TRYAGAIN the group had too many unanswered requests until the deadline; nothing was executed";
     }
     if (error != NULL)
         refuse(access, open, error);
@@ -264,7 +256,7 @@ void ask_turn(struct access *access)
     }
 }
 
-/* Room, admission and a level come with a turn of the node, so waiting for them needs no timer but the deadline. */
+/* Room and admission come with a turn of the node, so waiting for them needs no timer but the deadline. */
 int64_t ask_next_ns(const struct access *access)
 {
     int64_t next_ns = INT64_MAX;

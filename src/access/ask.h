@@ -18,7 +18,6 @@ struct ask {
     bool read;           /* a linearizable read, which needs no entry in the log */
     bool visits;         /* the group is asked even if the node serves no clients from it (node/node_visits.h) */
     struct span command; /* encoded (contract/command.h), and borrowed for the call that begins the ask */
-    uint32_t level;      /* that the group must be known to have (known_group.h); 0: any */
     int64_t timeout_ns;  /* the deadline is so long after the ask begins; 0: the node's request timeout */
     void (*done)(const struct ask *ask, const struct answer *answer); /* may be NULL */
     /* Set for a client's request, which needs admission if it is a large update. Does the client still wait? */
@@ -31,9 +30,9 @@ struct ask {
     uint64_t waiter; /* the cookie of the client's request that waits for this ask, or 0; see ask_waiter_cookie */
 };
 
-/* Hands the command in as soon as the group has the level and its window has room, which usually is at once. A command
+/* Hands the command in as soon as the group's window has room, which usually is at once. A command
  * that the group defers, because a transaction holds its keys, is handed in again until it is executed. The deadline
- * ends all three kinds of waiting with an error. While the command is with the node, the node's request timeout
+ * ends both kinds of waiting with an error. While the command is with the node, the node's request timeout
  * applies.
  *
  * An ask that needs admission (node/node_admission.h) waits for that first, and its deadline counts from then on. It is
@@ -44,7 +43,7 @@ struct ask {
 bool ask_begin(struct access *access, const struct ask *ask);
 
 /* One attempt, now, for an owner that encodes its command anew for each attempt or chooses the moment itself. The group
- * is hosted here and its window has room. Level and deadline are not looked at, and `done` sees deferrals too. With
+ * is hosted here and its window has room. The deadline is not looked at, and `done` sees deferrals too. With
  * `patience`, the command may wait at the group (await_hand_in), and `done` must call await_answered.
  * Returns NULL, or an error's text, and then never calls `done`. */
 const char *ask_once(struct access *access, const struct ask *ask, struct patience *patience);

@@ -28,9 +28,8 @@ struct node {
     struct group_spec spec;
     struct buffer bundle;
     bool full, dropped;
-    uint32_t level, birth_level, handed_in;
+    uint32_t handed_in;
     int64_t travel_ns;
-    uint64_t question;  /* the cookie of the last question about the level */
     uint32_t longer_ms; /* by which the last TX_AWAIT extends the wait before DEADLOCK */
     uint32_t admits;    /* large updates, until so many requests have been handed in */
     uint64_t cookie;    /* of the last request, as are the next two */
@@ -99,7 +98,7 @@ const struct node_capabilities *node_can(const struct node *node)
 
 bool node_group_status(const struct node *node, uint32_t group, struct node_group_status *out)
 {
-    *out = (struct node_group_status){.spec = &node->spec, .level = node->level};
+    *out = (struct node_group_status){.spec = &node->spec};
     return node_hosts(node, group);
 }
 
@@ -112,8 +111,6 @@ void node_request_commit(struct node *node, uint32_t group, bool read, uint64_t 
     struct span times;
     if (command.op == OP_TX_AWAIT && argument_next(&command.arguments, &times))
         node->longer_ms = times.size > 8 ? load_u32(times.data + 8) : 0;
-    if (command.op == OP_KNOWS_REDIS_8)
-        node->question = cookie;
     node->op = command.op;
     node->read = read;
     node->cookie = cookie;
@@ -128,7 +125,6 @@ bool node_admits_update(const struct node *node, uint32_t group) { return node->
 struct buffer *node_request_begin(struct node *node, uint32_t group, bool read) { return &node->bundle; }
 int64_t node_request_timeout_ns(const struct node *node) { return TIMEOUT_NS; }
 int64_t node_travel_ns(const struct node *node) { return node->travel_ns; }
-uint32_t node_birth_level(const struct node *node) { return node->birth_level; }
 /* It has no rosters, no copy to read, and no service that holds requests. */
 void node_request_abandon(struct node *node, uint32_t group, bool read) { fail(); }
 bool node_read_local(struct node *node, uint32_t group, struct span command, struct buffer *reply) { return false; }
@@ -157,7 +153,7 @@ static int begin(void **state)
     memset(&the, 0, sizeof the);
     the.heap = heap_create_system(1 << 20);
     the.heap_at_start = heap_used(the.heap);
-    the.node = (struct node){.bundle.heap = the.heap, .level = LEVEL_TRANSACTIONS};
+    the.node = (struct node){.bundle.heap = the.heap};
     access_open(&the.access, &(struct access_setup){.heap = the.heap, .node = &the.node, .door = DOOR, .now_ns = 1});
     return 0;
 }
@@ -178,13 +174,13 @@ static void done(const struct ask *ask, const struct answer *answer)
     snprintf(the.answer, sizeof the.answer, "%.*s", (int)answer->bytes.size, (const char *)answer->bytes.data);
 }
 
-static void ask_get(uint32_t level, uint16_t flags, uint64_t note)
+static void ask_get(uint16_t flags, uint64_t note)
 {
     struct buffer command = {.heap = the.heap};
     size_t at = command_begin(&command, OP_GET, flags, 1);
     assert_true(command_argument(&command, span_string("key")));
     command_end(&command, at);
-    struct ask ask = {.group = GROUP, .read = true, .level = level, .done = done, .note = note};
+    struct ask ask = {.group = GROUP, .read = true, .done = done, .note = note};
     ask.command = buffer_span(&command);
     assert_true(ask_begin(&the.access, &ask));
     buffer_free(&command);
@@ -224,26 +220,24 @@ static bool turn_when_due(void)
 
 static void answers_find_their_asks_in_any_order(void **state)
 {
-    ask_get(0, 0, 1);
+    ask_get(0, 1);
     uint64_t first = the.node.cookie;
-    ask_get(0, 0, 2);
+    ask_get(0, 2);
     answer(the.node.cookie, ":2\r\n");
     assert_int_equal(the.note, 2);
-    ask_get(0, 0, 3); /* stays unanswered, and is freed at the end */
+    ask_get(0, 3); /* stays unanswered, and is freed at the end */
     answer(first, ":1\r\n");
     assert_int_equal(the.note, 1);
     assert_string_equal(the.answer, ":1\r\n");
     assert_int_equal(the.answers, 2);
 }
 
-static void an_ask_waits_for_room_and_for_its_level(void **state)
+static void an_ask_waits_for_room(void **state)
 {
     the.node.full = true;
-    ask_get(LEVEL_BOUNDS, 0, 0);
+    ask_get(0, 0);
     assert_false(access_turn(&the.access, 2));
     the.node.full = false;
-    assert_false(access_turn(&the.access, 3));
-    the.node.level = LEVEL_BOUNDS;
     assert_true(access_turn(&the.access, 4));
     assert_int_equal(the.node.handed_in, 1);
     assert_true(the.node.read);
@@ -252,21 +246,18 @@ static void an_ask_waits_for_room_and_for_its_level(void **state)
 
 static void the_deadline_ends_the_waiting_with_its_reason(void **state)
 {
-    ask_get(LEVEL_BOUNDS, 0, 0);
+    the.node.full = true;
+    ask_get(0, 0);
     assert_int_equal(ask_next_ns(&the.access), 1 + TIMEOUT_NS);
     assert_false(turn_when_due());
-    assert_non_null(strstr(the.answer, "TRYAGAIN this needs a newer level"));
-    the.node.full = true;
-    ask_get(0, 0, 0);
-    assert_false(turn_when_due());
     assert_non_null(strstr(the.answer, "TRYAGAIN the group had too many unanswered requests"));
-    assert_int_equal(the.answers, 2);
+    assert_int_equal(the.answers, 1);
     assert_int_equal(the.node.handed_in, 0);
 }
 
 static void a_deferred_read_goes_again_through_the_log_after_a_rest(void **state)
 {
-    ask_get(0, 0, 0);
+    ask_get(0, 0);
     for (uint32_t attempt = 2; attempt < 5; attempt++) {
         answer(the.node.cookie, SERVICE_DEFERRED);
         assert_false(access_turn(&the.access, the.access.now_ns));
@@ -282,7 +273,7 @@ static void a_deferred_read_goes_again_through_the_log_after_a_rest(void **state
 
 static void an_answer_that_needs_more_room_is_not_asked_for_again(void **state)
 {
-    ask_get(0, kv_room_flags(KV_ROOM_SMALLEST), 0);
+    ask_get(kv_room_flags(KV_ROOM_SMALLEST), 0);
     answer(the.node.cookie, SERVICE_DEFERRED "100000");
     assert_int_equal(await_room_needed(span_string(the.answer)), 100000);
     assert_int_equal(ask_next_ns(&the.access), INT64_MAX);
@@ -291,7 +282,7 @@ static void an_answer_that_needs_more_room_is_not_asked_for_again(void **state)
 static void an_ask_for_a_group_that_is_gone_is_refused_in_the_turn(void **state)
 {
     the.node.dropped = true;
-    ask_get(0, 0, 0);
+    ask_get(0, 0);
     assert_int_equal(the.answers, 0);
     assert_int_equal(ask_next_ns(&the.access), the.access.now_ns);
     assert_false(turn_when_due());
@@ -332,39 +323,15 @@ static void an_update_whose_client_leaves_before_its_admission_is_not_executed(v
     assert_int_equal(the.answers, 1);
 }
 
-static void ask_at_distant_gateway(uint32_t birth_level)
+static void a_distant_gateway_waits_longer_before_a_deadlock(void **state)
 {
     static const struct protocol protocol;
     the.node.spec.served_by = &protocol;
-    the.node.birth_level = birth_level;
     the.node.travel_ns = 100 * NS_PER_MS;
-    ask_get(0, 0, 0);
-}
-
-static uint32_t longer_ms_of_next_attempt(void)
-{
-    the.node.question = 0;
+    ask_get(0, 0);
     answer(the.node.cookie, SERVICE_DEFERRED);
     assert_true(turn_when_due());
-    return the.node.longer_ms;
-}
-
-static void a_distant_gateway_waits_longer_before_a_deadlock(void **state)
-{
-    ask_at_distant_gateway(LEVEL_DISTANCE);
-    assert_int_equal(longer_ms_of_next_attempt(), 300);
-    assert_int_equal(the.node.question, 0);
-}
-
-static void a_gateway_of_an_older_cluster_waits_longer_once_the_group_has_shown_its_level(void **state)
-{
-    ask_at_distant_gateway(LEVEL_TRANSACTIONS);
-    assert_int_equal(longer_ms_of_next_attempt(), 0);
-    answer(the.node.question, "-ERR unknown command\r\n");
-    assert_int_equal(longer_ms_of_next_attempt(), 0);
-    answer(the.node.question, "+OK\r\n");
-    assert_int_equal(longer_ms_of_next_attempt(), 300);
-    assert_int_equal(the.node.question, 0);
+    assert_int_equal(the.node.longer_ms, 300);
 }
 
 int main(void)
@@ -372,7 +339,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
     const struct CMUnitTest tests[] = {
         TEST(answers_find_their_asks_in_any_order),
-        TEST(an_ask_waits_for_room_and_for_its_level),
+        TEST(an_ask_waits_for_room),
         TEST(the_deadline_ends_the_waiting_with_its_reason),
         TEST(a_deferred_read_goes_again_through_the_log_after_a_rest),
         TEST(an_answer_that_needs_more_room_is_not_asked_for_again),
@@ -381,7 +348,6 @@ int main(void)
         TEST(small_updates_and_reads_and_the_fronts_own_asks_need_no_admission),
         TEST(an_update_whose_client_leaves_before_its_admission_is_not_executed),
         TEST(a_distant_gateway_waits_longer_before_a_deadlock),
-        TEST(a_gateway_of_an_older_cluster_waits_longer_once_the_group_has_shown_its_level),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

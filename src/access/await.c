@@ -5,8 +5,6 @@
 #include "base/number.h"
 #include "base/time.h"
 #include "contract/command.h"
-#include "contract/level.h"
-#include "node/capabilities.h"
 #include "node/node_shards.h"
 #include "node/node_tie.h"
 #include "service/commands.h"
@@ -53,47 +51,17 @@ static bool hand_in(struct access *access, uint32_t group, struct span await, st
     return true;
 }
 
-static void hear_level(const struct ask *ask, const struct answer *answer)
-{
-    if (answer->kind == ANSWER_VALUE && answer->bytes.size > 0 && answer->bytes.data[0] == '+')
-        known_group_note_level(ask->context, ask->group, LEVEL_REDIS_8);
-}
-
-/* A gateway does not see a group's level. If its cluster began below LEVEL_DISTANCE, it asks the group for the sake of
- * later attempts. LEVEL_REDIS_8 is the next level that has such a question. */
-static bool is_known_to_allow(struct access *access, uint32_t group)
-{
-    if (node_birth_level(access->node) >= LEVEL_DISTANCE || known_group_has_level(access, group, LEVEL_DISTANCE))
-        return true;
-    struct buffer command = {.heap = access->heap};
-    if (node_request_room(access->node, group, true) && access_compose(&command, OP_KNOWS_REDIS_8, NULL, 0)) {
-        const struct ask question = {
-            .group = group, .read = true, .command = buffer_span(&command), .done = hear_level, .context = access};
-        (void)ask_once(access, &question, NULL);
-    }
-    buffer_free(&command);
-    return false;
-}
-
 /* Between distant nodes the holder of a key needs longer for its last steps, and waiting for those is no deadlock. */
-static uint32_t deadlock_allowance_ms(struct access *access, uint32_t group)
+static uint32_t deadlock_allowance_ms(const struct access *access)
 {
-    struct node_group_status status;
-    int64_t travel_ns = node_travel_ns(access->node);
-    if (travel_ns == 0)
-        return 0;
-    /* Only a group at LEVEL_SHARDS serves a node that does not host it. */
-    bool allowed = !node_group_status(access->node, group, &status) ? node_reaches_remotely(access->node, group)
-                   : node_can(access->node)->see_levels             ? status.level >= LEVEL_DISTANCE
-                                                                    : is_known_to_allow(access, group);
-    return allowed ? whole_ms(DEADLOCK_STEPS * travel_ns) : 0;
+    return whole_ms(DEADLOCK_STEPS * node_travel_ns(access->node));
 }
 
 const char *await_hand_in(struct access *access, uint32_t group, struct span command, struct patience *patience,
                           uint64_t tie, uint64_t cookie)
 {
     uint8_t times[12];
-    uint32_t longer_ms = deadlock_allowance_ms(access, group);
+    uint32_t longer_ms = deadlock_allowance_ms(access);
     struct buffer await = {.heap = access->heap};
     if (command.size + AWAIT_EXTRA_SIZE + (longer_ms > 0 ? sizeof longer_ms : 0) > access->command_bytes_max)
         return "ERR with what a transaction adds, this is larger than the limit command_bytes_max; nothing was executed";

@@ -27,7 +27,7 @@ enum {
 enum request { REQUEST_OPEN, REQUEST_STEPS, REQUEST_PASS, REQUEST_PROBE };
 enum { KIND_SHIFT = 32, GENERATION_SHIFT = 34, GENERATIONS = 1 << 23 };
 
-static const struct service_group_kind group_kind = {BROKER_GROUP, BROKER_SERVICE, BROKER_LEVEL, "--mqtt-protocol"};
+static const struct service_group_kind group_kind = {BROKER_GROUP, BROKER_SERVICE, "--mqtt-protocol"};
 
 /* What begins anew with each link. Offsets are those in `steps`. */
 struct course {
@@ -410,7 +410,7 @@ uint32_t broker_link_level(const struct broker_link *link)
     struct node_group_status status;
     bool known = node_group_status(link->access.node, link->group.number, &status) ||
                  node_group_status(link->access.node, 0, &status);
-    return known ? status.level : LEVEL_OLDEST;
+    return known ? status.level : 0;
 }
 
 bool broker_link_status(struct broker_link *link, struct broker_status *out)

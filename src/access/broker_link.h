@@ -49,7 +49,7 @@ size_t broker_link_step_bytes_max(const struct broker_link *link);
 bool broker_link_turn(struct broker_link *link, int64_t now_ns);
 int64_t broker_link_next_ns(const struct broker_link *link);
 
-/* The level of the group, or that of `default` at a node without a copy. */
+/* The level of the group, or that of `default` at a node without a copy; 0: not known. */
 uint32_t broker_link_level(const struct broker_link *link);
 /* From this node's own copy. False: it has none. */
 bool broker_link_status(struct broker_link *link, struct broker_status *out);

@@ -3,7 +3,6 @@
 
 #include "access/access.h"
 #include "node/capabilities.h"
-#include "node/node_shards.h"
 
 /* There are as many places as a node can host groups, so this frees one; if not, the last will be learnt again. */
 static void forget_unhosted(struct access *access)
@@ -46,27 +45,12 @@ struct known_group *known_group_of(struct access *access, uint32_t group)
     return entry;
 }
 
-static void raise_level(struct known_group *entry, uint32_t level)
-{
-    if (level > entry->level)
-        entry->level = (uint16_t)level;
-}
-
-/* A member below LEVEL_SHARDS serves no other node, so a request to a remote group waits for that level. This says
- * nothing about the level that the group has now, and the node may come to host it. So it is not remembered. */
 bool known_group_has_level(struct access *access, uint32_t group, uint32_t level)
 {
     struct known_group *entry = known_group_of(access, group);
     struct node_group_status status;
-    if (entry->level < level && node_reaches_remotely(access->node, group) && !node_hosts(access->node, group))
-        return level <= LEVEL_SHARDS;
-    if (entry->level < level && node_group_status(access->node, group, &status) && node_can(access->node)->see_levels)
-        raise_level(entry, status.level);
+    if (entry->level < level && node_can(access->node)->see_levels && node_group_status(access->node, group, &status) &&
+        status.level > entry->level)
+        entry->level = (uint16_t)status.level;
     return entry->level >= level;
-}
-
-void known_group_note_level(struct access *access, uint32_t group, uint32_t level)
-{
-    if (node_hosts(access->node, group) || node_reaches_remotely(access->node, group))
-        raise_level(known_group_of(access, group), level);
 }

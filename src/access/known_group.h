@@ -1,9 +1,9 @@
 /* The level (contract/level.h) that a group is known to have.
  *
- * A command must not go to a group whose level is too old for it, because members of an older build would misread it.
- * A level never falls, so what has been seen once is remembered. A member sees the level in its own state. A gateway
- * has no state, and a member that has just started is behind; their front can ask the group a question that only the
- * newer level understands, and note the result. */
+ * No request is executed below the oldest level that is served, since the node holds it back until then. What needs a
+ * later level must not go to a group that is not known to have it, because members of an older build would misread it.
+ * A level never falls, so what has been seen once is remembered. A member sees the level in its own state, which is
+ * behind for a while after a start. A gateway has no state, and sees none. */
 #ifndef LOCKSTEP_ACCESS_KNOWN_GROUP_H
 #define LOCKSTEP_ACCESS_KNOWN_GROUP_H
 
@@ -25,7 +25,5 @@ struct known_groups {
 /* The entry of a group that is hosted or reached from here, made if there is none. It is valid until the next call. */
 struct known_group *known_group_of(struct access *access, uint32_t group);
 bool known_group_has_level(struct access *access, uint32_t group, uint32_t level);
-/* The group has shown that it has this level. Does nothing unless the group is hosted or reached from here. */
-void known_group_note_level(struct access *access, uint32_t group, uint32_t level);
 
 #endif

@@ -15,7 +15,7 @@
 /* Between attempts. The second is for an answer that only an operator can change. */
 static const int64_t SOON_NS = 100 * NS_PER_MS, LATER_NS = 5 * NS_PER_S;
 
-const struct service_group_kind names_group_kind = {NAMES_GROUP, NAMES_SERVICE, NAMES_LEVEL, "--etcd-protocol"};
+const struct service_group_kind names_group_kind = {NAMES_GROUP, NAMES_SERVICE, "--etcd-protocol"};
 
 bool service_group_takes_protocol(const char *name)
 {
@@ -97,11 +97,7 @@ static bool ask_to_create(struct service_group *group, struct access *access, co
     }
     struct buffer command = {.heap = access->heap};
     bool asked = access_compose(&command, OP_GROUP_CREATE, arguments, TEXTS + 1 + count);
-    /* A node that still waits for its cluster only supposes the level at which that began. A gateway sees no other. */
-    const struct ask ask = {.command = buffer_span(&command),
-                            .level = node_can(access->node)->see_levels ? group->kind->level : 0,
-                            .done = on_answer,
-                            .context = group};
+    const struct ask ask = {.command = buffer_span(&command), .done = on_answer, .context = group};
     asked = asked && ask_begin(access, &ask);
     buffer_free(&command);
     return asked;
@@ -117,11 +113,6 @@ static const char *create(struct service_group *group, struct access *access, ch
     struct roster roster;
     if (directory_find(node_directory(access->node), span_string(kind->name)) != NULL)
         return "a group of that name runs another service; move its keys away, and drop it with GROUP.DROP";
-    if (!known_group_has_level(access, 0, kind->level) && node_birth_level(access->node) < kind->level)
-        return route_is_gateway(access) ? "this gateway cannot tell whether its cluster has level 10; open the same "
-                                          "port once at one of the members"
-                                        : "it needs all nodes of the cluster upgraded and connected, and its level "
-                                          "raised to 10";
     if (!node_group_status(access->node, 0, &first) || !node_roster(access->node, 0, &roster)) {
         snprintf(why, WHY_SIZE,
                  "the cluster has more nodes than a group may have members; create it with GROUP.CREATE %s PROTOCOL "

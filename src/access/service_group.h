@@ -10,7 +10,6 @@
 
 struct service_group_kind {
     const char *name, *service;
-    uint32_t level;     /* that the cluster needs for the service */
     const char *option; /* that chooses the protocol: "--etcd-protocol" */
 };
 

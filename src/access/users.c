@@ -25,13 +25,11 @@ struct known_user *users_find(const struct users *users, struct span name)
     return place < users->count && span_equal(users->list[place]->name, name) ? users->list[place] : NULL;
 }
 
-/* A group that is too old to list changes would answer that question with all users, each time. It has few. */
 bool users_question(const struct users *users, struct buffer *out)
 {
     uint8_t known[USERS_VERSION_SIZE + 1] = {0};
     store_u64(known, users->version);
-    return access_compose(out, OP_USERS, &(struct span){known, USERS_VERSION_SIZE + (users->bytes > USERS_FEW_BYTES)},
-                          1);
+    return access_compose(out, OP_USERS, &(struct span){known, sizeof known}, 1);
 }
 
 bool users_password_is_of(const struct users *users, struct span name)

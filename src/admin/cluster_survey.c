@@ -54,7 +54,7 @@ static uint32_t id_of(const json_t *node)
     return figure_id(node, "node");
 }
 
-/* Gateways, older releases and nodes with an empty directory name no cluster, and may belong to any. */
+/* Gateways and nodes with an empty directory name no cluster, and may belong to any. */
 static bool belongs_to(const json_t *node, const char *cluster)
 {
     const char *own = figure_text(node, "cluster_id");

@@ -1,5 +1,5 @@
 /* The figures of one node, from which metrics, probes, findings, the dashboard and `top` are all made: the object of
- * LOCKSTEP STATUS, with the fields of INFO under "info". An older node lacks some. Tools read the other
+ * LOCKSTEP STATUS, with the fields of INFO under "info". Tools read the other
  * answers that nodes give in JSON with the same functions. */
 #ifndef LOCKSTEP_ADMIN_FIGURES_H
 #define LOCKSTEP_ADMIN_FIGURES_H

@@ -64,15 +64,11 @@ static void transaction_read(const json_t *object, struct transaction_view *out)
     text_of(object, "waits_for", out->waits_for, sizeof out->waits_for);
 }
 
-/* Older builds name the level of each group alone, and the first release none. */
 static void build_read(const json_t *root, struct node_view *out)
 {
-    const json_t *told = json_object_get(root, "level") != NULL ? root
-                                                                : json_array_get(json_object_get(root, "groups"), 0);
     text_of(root, "version", out->release, sizeof out->release);
     text_of(root, "build_commit", out->commit, sizeof out->commit);
-    if (!figure_holds(root, "gateway"))
-        out->level = json_object_get(told, "level") != NULL ? figure_id(told, "level") : 1;
+    out->level = figure_id(root, "level");
     out->level_newest = figure_id(root, "level_newest");
     out->level_held_by = figure_id(root, "level_held_by");
 }
@@ -91,7 +87,7 @@ void node_view_read(struct node_view *out, const json_t *root)
     build_read(root, out);
     text_of(root, "waits", out->waits, sizeof out->waits);
     text_of(root, "trouble", out->trouble, sizeof out->trouble);
-    if (!figure_holds(root, "gateway")) /* one of level 6 may report the time since 1970 */
+    if (!figure_holds(root, "gateway")) /* it has no majority to compare its clock with */
         out->clock_error_ms = figure_integer(root, "clock_error_ms");
     const json_t *sync = json_object_get(root, "last_fsync_us");
     out->last_fsync_us = json_is_number(sync) ? (int64_t)json_number_value(sync) : -1;

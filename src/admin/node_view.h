@@ -62,7 +62,7 @@ struct node_view {
     bool lacks_quorum; /* it is a gateway, and is connected with too few members of `default` to serve */
     char site[NODE_VIEW_TEXT_SIZE_MAX];
     char release[NODE_VIEW_TEXT_SIZE_MAX], commit[NODE_VIEW_TEXT_SIZE_MAX];
-    uint32_t level, level_newest, level_held_by; /* 0: none, or not told */
+    uint32_t level, level_newest, level_held_by; /* 0: none */
     int64_t clock_error_ms;                      /* ahead of the others' clocks; 0: by less than a second */
     int64_t last_fsync_us;                       /* negative: none yet */
     uint32_t group_count, peer_count, transaction_count;

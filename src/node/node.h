@@ -427,7 +427,7 @@ static inline uint64_t node_reserve_single_max(uint64_t reserve_bytes)
     return reserve_bytes / 2 + (1 << 20);
 }
 
-/* Does the group's service speak (contract/speech.h), at this node and at the group's level? */
+/* Does the group's service speak (contract/speech.h), at this node? */
 bool node_speaks(const struct node *node, uint32_t group);
 /* An update for such a group that names its connection, by a number that is not 0 and never used for another: the
  * service may answer later, and push. One at a time for a connection. False: no room, or such commands take

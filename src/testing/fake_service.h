@@ -51,9 +51,9 @@ struct node {
     struct fake_count counts[1024];
     uint32_t count_requests;
     uint64_t index;
-    uint32_t level, agreed_level; /* as this node has it, and as the group does */
-    uint16_t last_flags;          /* of the last SET or INCR */
-    uint32_t stored_by;           /* what counts are answered with */
+    uint32_t level;
+    uint16_t last_flags; /* of the last SET or INCR */
+    uint32_t stored_by;  /* what counts are answered with */
     uint64_t executed_updates, executed_reads, executed_local, counts_asked;
     uint32_t room[2]; /* requests that may be unanswered */
     bool admits_nothing;
@@ -89,7 +89,7 @@ static inline struct node *fake_node_create(struct heap *heap)
     spec_defaults(&node->spec.tuning);
     directory_init(&node->directory, heap);
     node->stored_by = 3;
-    node->level = node->agreed_level = LEVEL_NEWEST;
+    node->level = LEVEL_NEWEST;
     node->figures.databases[0].keys = 5;
     node->room[0] = node->room[1] = FAKE_REQUESTS_MAX;
     for (int lane = 0; lane < 2; lane++) {
@@ -227,7 +227,7 @@ static inline void fake_execute(struct node *node, const struct command *command
         return;
     }
     case OP_SETTINGS:
-        (void)(node->agreed_level >= LEVEL_TYPES ? reply_map(reply, 0) : reply_error(reply, "ERR unknown command"));
+        (void)reply_map(reply, 0);
         return;
     case OP_KEYS: /* a set, to see it translated */
         (void)reply_set(reply, 1);

@@ -142,10 +142,8 @@ static void print_builds(const struct cluster *cluster)
     for (const struct node_view *node = cluster->nodes; node < cluster->nodes + cluster->count; node++) {
         if (!node->reachable)
             continue;
-        printf("node %" PRIu32 " runs %s", node->node, node->release);
-        if (node->level_newest != 0)
-            printf(" (commit %s, levels 1 to %" PRIu32 ")", node->commit[0] != '\0' ? node->commit : "unknown",
-                   node->level_newest);
+        printf("node %" PRIu32 " runs %s (commit %s, levels 1 to %" PRIu32 ")", node->node, node->release,
+               node->commit[0] != '\0' ? node->commit : "unknown", node->level_newest);
         if (node->level != 0)
             printf(" at level %" PRIu32, node->level);
         bool holds = node->level_held_by == node->node && node->level < node->level_newest;

@@ -226,8 +226,6 @@ void mqtt_stop(void *state)
     enum { USUAL_KEEP_ALIVE_S = 60 };
     struct mqtt_front *front = state;
     front->life = MQTT_PARTS;
-    if (broker_link_level(front->link) < LEVEL_FLEETS)
-        return;
     for (uint32_t i = 0; i < front->place_count; i++) {
         struct mqtt_connection *connection = front->places[i].connection;
         if (connection == NULL || connection->will.size == 0 || connection->is_nameless)

@@ -8,9 +8,8 @@
 
 enum {
     BACKLOG_BYTES_MAX = 8 << 20,
-    RETAINED_BYTES_MAX = 128 << 20, /* the same for retained ones, which come all at once below LEVEL_STEPS */
-    COPIED_BYTES_MAX = 16 << 10,    /* of a message that each receiver gets a copy of, while memory is plenty */
-    ALIAS_SIZE = 4,                 /* that an alias can add to a packet */
+    COPIED_BYTES_MAX = 16 << 10, /* of a message that each receiver gets a copy of, while memory is plenty */
+    ALIAS_SIZE = 4,              /* that an alias can add to a packet */
     ALIASED_TOPIC_SIZE_MAX = 256,
 };
 
@@ -65,9 +64,8 @@ static void skip(struct mqtt_connection *connection, const struct broker_event *
 static bool is_behind(const struct mqtt_connection *connection, const struct broker_message *message, bool is_packed)
 {
     size_t unsent = mqtt_unsent(connection), size = message->payload.size;
-    size_t most = message->retain ? RETAINED_BYTES_MAX : BACKLOG_BYTES_MAX;
     size_t own = is_packed ? unsent - connection->backlog.shared : unsent + size;
-    return unsent + size > most || (own > MQTT_SMALL_BYTES && mqtt_memory_is_short(connection->front));
+    return unsent + size > BACKLOG_BYTES_MAX || (own > MQTT_SMALL_BYTES && mqtt_memory_is_short(connection->front));
 }
 
 /* The packet of MQTT 5, section 3.3, as the parts of the message and the few bytes between them. */
@@ -138,7 +136,7 @@ static void send_message(struct mqtt_connection *connection, const struct broker
 {
     struct mqtt_front *front = connection->front;
     const struct broker_message *message = &event->message;
-    /* The broker may have a client's message under $SYS from a node of an older release. */
+    /* The broker's stored data may hold a client's message under $SYS. */
     if (!mqtt_may(connection, OP_SUBSCRIBE, message->topic) || mqtt_is_system_topic(message->topic) ||
         (message->qos == 0 && !event->is_asked_for && is_behind(connection, message, found != NULL))) {
         skip(connection, event);

@@ -34,10 +34,11 @@ void member_give_voice(struct member *member)
         (void)ledger_open(&speech_of(member)->ledger, ROW_CALLEE, member->spec->group, 0);
 }
 
+/* The member's level does not count, since a request is executed only at one that is served. */
 bool node_speaks(const struct node *node, uint32_t group)
 {
     const struct member *member = node_asker_of(node, group);
-    return member != NULL && may_speak(member);
+    return member != NULL && member->service->hear != NULL && protocol_is_consensus(member->protocol);
 }
 
 static bool watches(void *context, uint32_t node)
@@ -84,7 +85,7 @@ bool member_say_anyway(struct member *member, const struct word *word, uint64_t 
     struct node *node = member->node;
     uint32_t group = member->spec->group;
     uint8_t head[WORD_HEAD_SIZE];
-    if (!member_takes_words(member) || !node_request_room(node, group, false))
+    if (!protocol_is_consensus(member->protocol) || !node_request_room(node, group, false))
         return false;
     encode_head(word, head);
     struct buffer *out = node_request_begin(node, group, false);

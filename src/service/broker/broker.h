@@ -23,7 +23,6 @@
 extern const struct service broker_service;
 
 enum {
-    BROKER_LEVEL = LEVEL_SHARDS,
     BROKER_STEP_BYTES_MAX = 4 << 20, /* of all texts and bytes of one step */
     BROKER_TEXT_BYTES_MAX = 65535,   /* of a topic, a filter, a client identifier or an owner */
     BROKER_LEVELS_MAX = 200,         /* of a filter */

@@ -529,7 +529,7 @@ static void broker_and_model_tell_the_same(void **state)
     for (int run = 0; run < RUNS; run++) {
         *model = (struct model){.random = random};
         rig_open(&model->rig);
-        model->rig.delivery.level = run % 2 == 0 ? 0 : BROKER_LEVEL;
+        model->rig.delivery.level = run % 2 == 0 ? 0 : LEVEL_SHARDS;
         for (uint32_t node = 1; node <= RIG_NODES; node++)
             model->told[node].heap = model->rig.outer_heap;
         for (int i = 1; i <= STEPS; i++) {

@@ -599,7 +599,7 @@ static void a_link_that_opens_again_has_no_connections(void **state)
 static void the_connections_of_a_dead_node_end_at_once_at_the_first_level(void **state)
 {
     struct rig *rig = *state;
-    rig->delivery.level = BROKER_LEVEL;
+    rig->delivery.level = LEVEL_SHARDS;
     lose_a_node_with_many_devices(rig);
     assert_int_equal(rig_status(rig).connections, 1);
 }
@@ -608,7 +608,7 @@ static void retained_messages_under_sys_go_after_the_upgrade(void **state)
 {
     static const char *const topics[] = {"$SYS", "$SYS/a", "$SYS/b/c", "$SYS-x", "$SYSTEM", "a"};
     struct rig *rig = *state;
-    rig->delivery.level = BROKER_LEVEL;
+    rig->delivery.level = LEVEL_SHARDS;
     for (size_t i = 0; i < sizeof topics / sizeof *topics; i++) {
         struct broker_step step = publishing(1, topics[i], "x", 0);
         step.message.retain = true;
@@ -628,7 +628,7 @@ static void repeated_filters_are_refused_in_the_end_at_the_first_level(void **st
     struct rig *rig = *state;
     struct broker_step retaining = publishing(1, "t", filler(SIZE), 0), many = plain(BROKER_SUBSCRIBE, 1, 1);
     struct buffer list = {.heap = rig->outer_heap};
-    rig->delivery.level = BROKER_LEVEL;
+    rig->delivery.level = LEVEL_SHARDS;
     retaining.message.retain = true;
     rig_step(rig, 1, retaining);
     for (int i = 0; i < FILTERS; i++)

@@ -225,7 +225,7 @@ static void topics_that_change_meanwhile_are_not_missed(void **state)
 static void an_old_log_has_no_walks(void **state)
 {
     struct rig *rig = *state;
-    rig->delivery.level = BROKER_LEVEL;
+    rig->delivery.level = LEVEL_SHARDS;
     connect_reader(rig, 65535, 100);
     subscribe_reader(rig, "#", 1);
     assert_true(reader.count == 100 && !reader.walks);

@@ -116,7 +116,8 @@ void kv_execute(struct kv_call *call, const struct command *command)
     call->resp3 = (flags & KV_FLAG_RESP3) != 0;
     call->reply_begin = kv_answer_position(call);
     kv_function function = function_of(call, command->op);
-    if (function == NULL) {
+    /* A node may read its own copy while that replays level 1, which would answer from database 0. */
+    if (function == NULL || (call->read && !call->typed && (command->flags & KV_FLAG_DATABASE) != 0)) {
         kv_call_error(call, KV_ERROR_UNKNOWN);
         return;
     }

@@ -40,8 +40,7 @@ struct kv_call {
 };
 
 /* True when the group has agreed on LEVEL_REDIS_8. Below it, a command must treat a new option exactly as older builds
- * do, down to the text of the error, because a script can store that text. The front then replaces the error by one
- * that names the level (new_options in front/resp/core/front_level.c). */
+ * do, down to the text of the error, because a script can store that text. */
 static inline bool kv_has_redis_8(const struct kv *kv)
 {
     return kv->level == 0 || kv->level >= LEVEL_REDIS_8;

@@ -24,8 +24,6 @@
 #define NAMES_SERVICE "names"
 extern const struct service names_service;
 
-enum { NAMES_LEVEL = LEVEL_SHARDS };
-
 /* Each command has one argument, so access_read_here can make any read. Each answer carries the revision and the
  * compacted revision as they are after the command. The comments say what else it has (names_answer.h). */
 enum names_op {

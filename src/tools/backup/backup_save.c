@@ -58,7 +58,6 @@ struct saving {
     uint64_t version;    /* of the directory then */
     uint64_t followed;   /* the last round that a follower has found whole in all groups */
     uint64_t mark_ns;    /* a later round is asked for no earlier */
-    int64_t cut_ns;      /* without markers: the time up to which this save reaches; 0: not chosen yet */
     uint64_t failing_ns; /* since when passes fail; 0: the last one did not */
     uint64_t pointless;  /* saves in a row that found neither the last round whole, nor a new one */
     int64_t reached_ns;  /* after an exact save: the time up to which it can be restored */
@@ -210,7 +209,6 @@ static bool is_outdated(struct saving *saving, const struct offer *offer)
 static bool copy_state(struct saving *saving, const struct offer *offer)
 {
     saving->round_min = 0;
-    saving->cut_ns = 0;
     bool crowded = directory_is_crowded(&saving->offers.directory) || saving->offers.directory.latest_transfer != 0;
     if (saving->writer.place.group_count >= (crowded ? ARCHIVE_GROUPS_MAX : ARCHIVE_GROUPS_FEW))
         return begin_anew(saving, offer,
@@ -424,26 +422,6 @@ static bool has_point(struct saving *saving)
     return false;
 }
 
-/* Below LEVEL_OPERATED there are no markers, and a point over several groups is a time (points.h). One pass chooses it.
- * A later pass, in which all groups have come so far, gets all that they have ordered until then. */
-static bool has_reached_cut(struct saving *saving)
-{
-    const struct offers *offers = &saving->offers;
-    const struct offer *slowest = offers->list, *fastest = offers->list;
-    for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++) {
-        slowest = offer->now_ns < slowest->now_ns ? offer : slowest;
-        fastest = offer->now_ns > fastest->now_ns ? offer : fastest;
-    }
-    if (saving->cut_ns != 0 && slowest->now_ns > saving->cut_ns)
-        return true;
-    if (saving->cut_ns == 0)
-        saving->cut_ns = fastest->now_ns;
-    snprintf(saving->donors->why, sizeof saving->donors->why,
-             "the clock of group %s is behind that of group %s. Set the nodes' clocks right", slowest->origin.name,
-             fastest->origin.name);
-    return false;
-}
-
 static bool is_due(const struct saving *saving, int64_t begun_ns)
 {
     int64_t every_ns = saving->wish->new_file_ns;
@@ -525,13 +503,12 @@ static bool pass(struct saving *saving, bool exact)
 {
     struct offers *offers = &saving->offers;
     saving->is_stale = false;
-    if (!donors_look(saving->donors, exact, offers) || !prepare(saving))
+    if (!donors_look(saving->donors, offers) || !prepare(saving))
         return false;
-    bool timed = offers->count > 1 && offers->list[0].lacks_markers;
-    bool marked = directory_needs_markers(&offers->directory) && !timed &&
+    bool marked = directory_needs_markers(&offers->directory) &&
                   (exact || saving->writer.place.saved_ns == 0 || unreached_group(offers) != NULL);
     /* While it waits, the nodes are relieved of what they keep. */
-    bool waits = timed ? !has_reached_cut(saving) : marked && !has_point(saving);
+    bool waits = marked && !has_point(saving);
     bool ends_with_round = marked && !waits && late_group(offers) == NULL;
     int64_t now_ns = saving->writer.place.saved_ns;
     for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++) {
@@ -542,7 +519,7 @@ static bool pass(struct saving *saving, bool exact)
     }
     if (waits)
         return false;
-    backup_commit(&saving->writer, timed ? saving->cut_ns : now_ns);
+    backup_commit(&saving->writer, now_ns);
     saving->reached_ns = marked && !ends_with_round ? end_of_common_round(saving) : saving->writer.saved.saved_ns;
     note_lacks(saving);
     if (saving->lack_count == 0 && !saving->is_stale &&
@@ -576,7 +553,6 @@ static void save(struct saving *saving, bool exact)
 {
     saving->round_min = saving->failing_ns = saving->partial_ns = 0;
     saving->takes_partial = saving->lack_count > 0 || (!exact && saving->writer.place.saved_ns != 0);
-    saving->cut_ns = 0;
     bool told = false;
     while (!pass(saving, exact)) {
         if (saving->failing_ns == 0)
@@ -611,7 +587,7 @@ static void tell_saved(const struct saving *saving)
 static void watch_points(struct saving *saving)
 {
     const struct offers *offers = &saving->offers;
-    const struct offer *late = offers->count > 1 && !offers->list[0].lacks_markers ? late_group(offers) : NULL;
+    const struct offer *late = offers->count > 1 ? late_group(offers) : NULL;
     uint64_t common = common_round(offers);
     if (late == NULL || common > saving->followed)
         late = splitting_group(offers);

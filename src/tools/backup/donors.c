@@ -9,7 +9,6 @@
 #include "base/key_slot.h"
 #include "tools/backup/donors_ask.h"
 #include "tools/moving/remote.h"
-#include "contract/level.h"
 #include "protocol/registry.h"
 
 enum offer_field {
@@ -22,12 +21,12 @@ enum offer_field {
     AT_ROUND,
     AT_WHOLE_END,
     AT_CHANGES,
-    AT_COUNT,
-    AT_LEVEL = AT_COUNT, /* older builds do not send it, nor what follows */
+    AT_LEVEL,
     AT_SLOTS_END,
     AT_WHOLE_ROUNDS,
     AT_ABSENT_SINCE,
-    AT_ABSENT
+    AT_ABSENT,
+    AT_COUNT
 };
 
 /* ---- believing ---- */
@@ -101,7 +100,7 @@ static uint64_t whole_rounds(const struct tally *tally, const struct offer *offe
     uint32_t witnesses[64] = {0};
     uint64_t believed = 0;
     for (EACH(i, tally->from)) {
-        if (tally->answers[i].count <= AT_WHOLE_ROUNDS || number_of(tally, i, AT_INDEX) > offer->index)
+        if (number_of(tally, i, AT_INDEX) > offer->index)
             continue;
         uint64_t own = number_of(tally, i, AT_WHOLE_ROUNDS);
         uint64_t rounds = rounds_seen_from(offer->round, number_of(tally, i, AT_ROUND), own);
@@ -112,21 +111,13 @@ static uint64_t whole_rounds(const struct tally *tally, const struct offer *offe
     return believed;
 }
 
-static bool lacks_markers(const struct tally *tally, uint32_t witnesses)
-{
-    uint32_t able = 0;
-    for (EACH(i, tally->from))
-        able += tally->answers[i].count <= AT_LEVEL || number_of(tally, i, AT_LEVEL) >= LEVEL_OPERATED;
-    return able < witnesses;
-}
-
 static uint32_t slots_end(const struct tally *tally, uint32_t witnesses)
 {
     uint64_t lowest = SLOT_COUNT;
     if (witnesses > 1) /* where nodes may lie there are no shards */
         return SLOT_COUNT;
     for (EACH(i, tally->from))
-        if (tally->answers[i].count > AT_SLOTS_END && number_of(tally, i, AT_SLOTS_END) < lowest)
+        if (number_of(tally, i, AT_SLOTS_END) < lowest)
             lowest = number_of(tally, i, AT_SLOTS_END);
     return (uint32_t)lowest;
 }
@@ -136,8 +127,7 @@ static void believe_absent(const struct tally *tally, uint32_t witnesses, struct
 {
     out->absent_size = out->absent_since = 0;
     for (EACH(i, tally->from)) {
-        if (witnesses > 1 || tally->answers[i].count <= AT_ABSENT ||
-            number_of(tally, i, AT_ROUND) != reached(tally, AT_ROUND, 1))
+        if (witnesses > 1 || number_of(tally, i, AT_ROUND) != reached(tally, AT_ROUND, 1))
             continue;
         struct span absent = answer_text(&tally->answers[i].items[AT_ABSENT]);
         out->absent_since = number_of(tally, i, AT_ABSENT_SINCE);
@@ -167,6 +157,10 @@ static void check_offers(struct donors *donors, const struct question *question)
         if (!has(tally->from, i))
             continue;
         bool counts = tally->answers[i].count >= AT_COUNT;
+        if (!counts)
+            snprintf(donors->why, sizeof donors->why,
+                     "%s makes an offer that this build cannot read; use the cluster's own `lockstep backup`",
+                     donors->list[i].link.address);
         if (counts && number_of(tally, i, AT_CHANGES) != donors->list[i].roster_changes) {
             donors->list[i].roster_changes = number_of(tally, i, AT_CHANGES);
             donors->list[i].may_leave = true;
@@ -198,7 +192,6 @@ static bool believe_offer(struct donors *donors, struct tally *tally, const char
     offer->whole_end = whole_end(tally, offer);
     offer->whole_rounds = whole_rounds(tally, offer);
     offer->slots_end = slots_end(tally, offer->witnesses);
-    offer->lacks_markers = lacks_markers(tally, offer->witnesses);
     bool enough = count_of(tally->from) >= needed;
     if (enough && !origin_decode(bytes_of(&tally->answers[next_of(tally->from, 0)]), &offer->origin))
         moving_fail("this build does not know the level, protocol or service of group %s; %s", name,
@@ -280,35 +273,6 @@ static bool look_at_first(struct donors *donors, struct offers *out)
     return believed;
 }
 
-/* A member that has answered a read has executed all that its group had acknowledged. With markers this is not needed.
- * Returns those that have answered. Another error counts too: it is that of a service which lacks the command, or of a
- * node that is no member, and offers nothing. */
-static struct donor_set catch_up(struct donors *donors, struct donor_set asked, const struct directory_group *group)
-{
-    char key[sizeof group->prefix + 1];
-    struct donor_set current = nobody;
-    uint32_t denied = 0;
-    snprintf(key, sizeof key, "%.*s", (int)group->prefix_size, (const char *)group->prefix);
-    for (EACH(i, asked)) {
-        struct cluster_link *link = &donors->list[i].link;
-        struct resp_value answer;
-        if (link->client == NULL)
-            continue;
-        enum cluster_outcome outcome = cluster_ask(link, (const char *[]){"EXISTS", key, NULL}, &answer);
-        if (outcome == CLUSTER_OK)
-            resp_value_free(&answer);
-        denied += outcome == CLUSTER_DENIED;
-        if (outcome == CLUSTER_DENIED || cluster_may_pass(outcome))
-            snprintf(donors->why, sizeof donors->why, "group %s may have writes that no node offers: %.400s",
-                     group->name, link->why);
-        else
-            current = with(current, i);
-    }
-    if (denied == count_of(asked))
-        moving_fail("%s", donors->why);
-    return current;
-}
-
 /* The look at one group other than the first. */
 struct group_look {
     const struct directory_group *group;
@@ -347,7 +311,7 @@ static bool finish_look(struct donors *donors, struct group_look *look, const st
 }
 
 /* Looks at up to PIPELINE_MAX groups, from that place in the directory on. */
-static bool look_at_others(struct donors *donors, bool exact, uint32_t from, struct offers *out)
+static bool look_at_others(struct donors *donors, uint32_t from, struct offers *out)
 {
     static struct group_look looks[PIPELINE_MAX];
     struct question questions[PIPELINE_MAX] = {0};
@@ -358,11 +322,7 @@ static bool look_at_others(struct donors *donors, bool exact, uint32_t from, str
             moving_fail("group %s runs %s; %s", group->name, group->protocol, lessons_missing());
         if (!group_is_in_points(group))
             continue;
-        struct donor_set asked = out->list[0].hosts;
-        struct donor_set current = out->list[0].lacks_markers ? catch_up(donors, asked, group) : asked;
-        if (exact && count_of(current) == 0)
-            return false;
-        looks[count] = (struct group_look){group, &out->list[out->count++], .eligible = exact ? current : asked};
+        looks[count] = (struct group_look){group, &out->list[out->count++], .eligible = out->list[0].hosts};
         looks[count].offer->is_absent = marker_lists(span_of(out->absent, out->absent_size), group->number);
         questions[count] = first_question(&looks[count]);
         count++;
@@ -376,12 +336,12 @@ static bool look_at_others(struct donors *donors, bool exact, uint32_t from, str
     return believed;
 }
 
-bool donors_look(struct donors *donors, bool exact, struct offers *out)
+bool donors_look(struct donors *donors, struct offers *out)
 {
     out->count = 1;
     bool believed = look_at_first(donors, out);
     for (uint32_t from = 0; believed && from < out->directory.count; from += PIPELINE_MAX)
-        believed = look_at_others(donors, exact, from, out);
+        believed = look_at_others(donors, from, out);
     return believed;
 }
 

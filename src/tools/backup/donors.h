@@ -40,8 +40,7 @@ struct offer {
     uint64_t whole_rounds; /* bit i: round `round` - i is whole, and has ended by `index` */
     uint32_t slots_end;    /* the lowest that a host has (directory_slots_end) */
     int64_t now_ns;
-    bool lacks_markers; /* its level is too low for them */
-    bool is_absent;     /* it is a shard that the first group's last round goes without */
+    bool is_absent; /* it is a shard that the first group's last round goes without */
 };
 
 struct offers {
@@ -57,14 +56,12 @@ bool offer_has_hosts(const struct offer *offer);
 
 /* From "HOST:PORT,...". */
 void donors_name(struct donors *donors, const char *addresses);
-/* The first group's offer covers all that was acknowledged before the call. Where there are no markers, `exact`
- * demands the same of all groups. False: see `why`. */
-bool donors_look(struct donors *donors, bool exact, struct offers *out);
+/* The first group's offer covers all that was acknowledged before the call. False: see `why`. */
+bool donors_look(struct donors *donors, struct offers *out);
 /* Is the directory still that of the look? If not, a round in the offers may include a group that they lack. */
 bool donors_confirm_directory(struct donors *donors, const struct offers *offers);
 
-/* Asks for BACKUP.LOG, which the caller frees. 0; ERROR_NOT_FOUND: it is gone; ERROR_BUSY. Nodes of earlier releases
- * refuse more than one piece. */
+/* Asks for BACKUP.LOG, which the caller frees. 0; ERROR_NOT_FOUND: it is gone; ERROR_BUSY. */
 int donors_fetch_log(struct donors *donors, const struct offer *offer, uint64_t after, uint64_t last, uint32_t pieces,
                      struct resp_value *out);
 /* Asks for `count` pieces of the offered checkpoint at once, which lie `step` bytes apart. Returns how many of the
@@ -74,7 +71,7 @@ uint32_t donors_fetch_pieces(struct donors *donors, const struct offer *offer, u
 /* All hosts of these groups are to keep what follows the archive's end, since any may be needed next. */
 void donors_keep(struct donors *donors, const struct offer *offers, uint32_t count, struct archive_place *place);
 void donors_mark(struct donors *donors, const struct offer *first, uint32_t hold_ms);
-/* Tells the nodes that a backup has been saved. Those of an older release refuse that, which does no harm. */
+/* Tells the nodes that a backup has been saved. */
 void donors_tell_saved(struct donors *donors, const struct offer *first);
 /* A node that was removed stays for the connections that it had, so those are ended. */
 void donors_let_go(struct donors *donors);

@@ -20,7 +20,7 @@ static inline struct window window_for(uint64_t round_trip_ns)
 }
 
 /* The window shrinks on a narrow link, because the donors are told what to keep only between two windows. It stays at
- * one piece after a failure, which may come from a node's limit on a client's output, or from an earlier release. */
+ * one piece after a failure, which may come from a node's limit on a client's output. */
 static inline void window_adapt(struct window *window, bool failed, bool was_slow)
 {
     uint32_t pieces = was_slow ? (window->pieces + 1) / 2 : 2 * window->pieces;

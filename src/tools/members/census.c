@@ -277,14 +277,10 @@ enum asked census_command(struct census *census, const struct listed_group *grou
     return refusals > others ? ASKED_REFUSED : ASKED_AGAIN;
 }
 
-void census_tell_all(struct census *census, const char *const *words, const char *const *instead)
+void census_tell_all(struct census *census, const char *const *words)
 {
     struct resp_value answer;
-    for (uint32_t i = 0; i < census->count; i++) {
-        enum asked asked = ask(census, census->views[i].address, words, COMMAND_MS, &answer);
-        if (asked == ASKED_REFUSED && instead != NULL)
-            asked = ask(census, census->views[i].address, instead, COMMAND_MS, &answer);
-        if (asked == ASKED_DONE)
+    for (uint32_t i = 0; i < census->count; i++)
+        if (ask(census, census->views[i].address, words, COMMAND_MS, &answer) == ASKED_DONE)
             resp_value_free(&answer);
-    }
 }

@@ -45,8 +45,7 @@ bool census_is_follower(const struct census *census, uint32_t node);
 
 /* Hands the words, which end with NULL, to one member of the group after the other, until it is done or refused. */
 enum asked census_command(struct census *census, const struct listed_group *group, const char *const *words);
-/* Sends the words to every node that has answered, and ignores the replies. A node that refuses them gets `instead`,
- * unless that is NULL. */
-void census_tell_all(struct census *census, const char *const *words, const char *const *instead);
+/* Sends the words to every node that has answered, and ignores the replies. */
+void census_tell_all(struct census *census, const char *const *words);
 
 #endif

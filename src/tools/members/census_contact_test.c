@@ -1,5 +1,4 @@
-/* How long a census waits for its nodes, and what a joining node makes of their refusals. They are stand-ins, and their
- * time is only counted. */
+/* How long a census waits for its nodes. They are stand-ins, and their time is only counted. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,24 +9,19 @@
 
 #define cluster_ask ask_stand_in
 #include "tools/members/census.c"
-#include "tools/members/join.c"
 #include "tools/members/member_view.c"
 
 static struct census census;
 static int waited_ms;
-static const char *refusal; /* of MEMBER.ADMIT */
 
 /* An address is the number of milliseconds that its node takes to answer, or "refuses". */
 enum cluster_outcome ask_stand_in(struct cluster_link *link, const char *const *words, struct resp_value *out)
 {
     static const char list[] = "{\"node\":1,\"groups\":[{\"group\":0,\"seats\":[{\"node\":1,\"member\":true}]}]}";
+    (void)words;
     *out = (struct resp_value){.type = '_'};
     if (strcmp(link->address, "refuses") == 0)
         return CLUSTER_UNREACHABLE;
-    if (strcmp(words[0], "MEMBER.ADMIT") == 0) {
-        snprintf(link->error, sizeof link->error, "%s", refusal);
-        return CLUSTER_REFUSED;
-    }
     int takes_ms = (int)strtol(link->address, NULL, 10);
     waited_ms += takes_ms < link->login.timeout_ms ? takes_ms : link->login.timeout_ms;
     if (takes_ms > link->login.timeout_ms)
@@ -69,27 +63,12 @@ static void waiting_has_an_end(void **state)
     assert_int_equal(waited_ms, 0);
 }
 
-static void a_replica_learns_that_the_members_are_too_old(void **state)
-{
-    (void)state;
-    const struct join_wish wish = {.replica = true};
-    const struct seat own = {.node = 2};
-    assert_int_equal(begin("1"), ASKED_DONE);
-    refusal = "ERR syntax error; it is MEMBER.ADMIT number host:port [KEY digits] [REPLACE]";
-    assert_int_equal(admit(&census, &wish, &own, NULL), ASKED_REFUSED);
-    assert_non_null(strstr(census.why, "upgrade all nodes"));
-    refusal = "ERR another reason";
-    assert_int_equal(admit(&census, &wish, &own, NULL), ASKED_REFUSED);
-    assert_string_equal(census.why, "another reason");
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_slow_contact_is_waited_for_each_time),
         cmocka_unit_test(a_contact_that_hangs_is_passed_over_quickly),
         cmocka_unit_test(waiting_has_an_end),
-        cmocka_unit_test(a_replica_learns_that_the_members_are_too_old),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

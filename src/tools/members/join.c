@@ -15,7 +15,7 @@
 #include "host/real/proof_sodium.h"
 #include "host/real/tls/tls_context.h"
 
-enum { PEER_PORT_MS = 1000, GATEWAYS_MS = 3000 };
+enum { PEER_PORT_MS = 1000 };
 enum { QUICK_ATTEMPTS = 30, SLOW_PAUSES = 10 }; /* after so many attempts, there are so many pauses between two */
 
 static bool is_loopback(const char *text)
@@ -98,9 +98,6 @@ static enum asked admit(struct census *census, const struct join_wish *wish, con
     if (wish->replica && !is_promoted(seated))
         memcpy(words + 5 + replace, as_replica, sizeof as_replica);
     enum asked asked = census_command(census, census_group(census, 0), words);
-    if (asked == ASKED_REFUSED && wish->replica && strstr(census->why, "syntax error") == census->why)
-        snprintf(census->why, sizeof census->why,
-                 "a member runs a release that has no replicas; upgrade all nodes first, and let the level rise to 10");
     if (asked == ASKED_DONE) /* the next look shows it */
         snprintf(census->why, sizeof census->why, "it has been admitted as node %u, but is not listed yet", own->node);
     return asked == ASKED_DONE ? ASKED_AGAIN : asked;
@@ -148,24 +145,6 @@ static bool names_peer_port(struct census *census)
     return false;
 }
 
-/* Below level 10, an enrolment and an admission that are on their way together do not see each other. False also
- * if the cluster does not tell, since a node may join without the right to ask. */
-static bool is_enrolled(const struct member_view *view, uint32_t node)
-{
-    struct cluster_link link;
-    struct resp_value clients;
-    cluster_link_init(&link, cluster_login_of_process(GATEWAYS_MS), view->address);
-    enum cluster_outcome outcome = cluster_ask(&link, (const char *const[]){"GROUP.CLIENTS", NULL}, &clients);
-    cluster_close(&link);
-    if (outcome != CLUSTER_OK)
-        return false;
-    bool found = false;
-    for (size_t i = 0; i < clients.count; i++)
-        found |= clients.items[i].count > 0 && clients.items[i].items[0].integer == node;
-    resp_value_free(&clients);
-    return found;
-}
-
 static enum asked attempt(struct census *census, const struct join_wish *wish, struct joining *out)
 {
     enum asked asked = census_take(census);
@@ -198,14 +177,6 @@ static enum asked attempt(struct census *census, const struct join_wish *wish, s
     }
     if (!is_like(seated, &own) || !has_role(seated, wish))
         return admit(census, wish, &own, seated);
-    if (!has_seat(view, own.node) && is_enrolled(view, own.node)) {
-        snprintf(
-            census->why, sizeof census->why,
-            "%u was given to this node and to a gateway at the same time; send `GROUP.EXPEL %u`, enrol the gateway "
-            "under another number, and start this node again",
-            own.node, own.node);
-        return ASKED_REFUSED;
-    }
     take_over(view, own.node, out);
     return ASKED_DONE;
 }

@@ -132,8 +132,7 @@ static bool find_nodes(struct pursuit *pursuit, const struct wish *wish)
 }
 
 /* Leaves a note at the nodes, from which `lockstep doctor` learns of an interruption
- * (front/resp/members/member_intent.h). The change does not depend on it, and nodes of an older release refuse it, or
- * know only NONE to end it. */
+ * (front/resp/members/member_intent.h). The change does not depend on it. */
 static void announce(struct pursuit *pursuit, const struct wish *wish, bool is_done)
 {
     static const char *const none[] = {"MEMBER.INTEND", "NONE", NULL};
@@ -148,7 +147,7 @@ static void announce(struct pursuit *pursuit, const struct wish *wish, bool is_d
         *next++ = "K";
         *next = pursuit->k;
     }
-    census_tell_all(&pursuit->census, wish->count == 0 ? none : words, is_done ? none : NULL);
+    census_tell_all(&pursuit->census, wish->count == 0 ? none : words);
 }
 
 /* ---- goals ---- */

@@ -109,8 +109,6 @@ static void group_read(const json_t *object, struct listed_group *out)
                                  .leader = figure_id(object, "leader"),
                                  .stays_for = figure_id(object, "stays_for"),
                                  .voter = figure_holds(object, "voter")};
-    if (out->asked_k < out->k) /* an older release does not tell it */
-        out->asked_k = out->k;
     copy_word(object, "name", out->name, sizeof out->name);
     copy_word(object, "protocol", out->protocol, sizeof out->protocol);
 }

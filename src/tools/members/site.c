@@ -16,7 +16,6 @@
 #include "tools/shards/shard_client.h"
 #include "tools/watch/survey.h"
 #include "tools/words.h"
-#include "contract/level.h"
 #include "host/real/clock.h"
 #include "node/node_members.h"
 
@@ -148,45 +147,6 @@ static json_t *status_of(const struct member_view *view)
     bool answered = cluster_open(&link) == CLUSTER_OK && survey_node(&link, &status) == CLUSTER_OK;
     cluster_close(&link);
     return answered ? status : NULL;
-}
-
-static bool can_share_shards(const struct pursuit *pursuit)
-{
-    json_t *status = status_of(cluster_of(pursuit));
-    bool can = figure_integer(json_array_get(figure_at(status, "groups"), 0), "level") >= LEVEL_STEPS;
-    json_decref(status);
-    return can;
-}
-
-/* Where replicas cannot share the shards, the present voters begin to copy all of them while they still have the votes.
- * If those did not fit, they would all stop together. */
-static bool check_memory(struct pursuit *pursuit)
-{
-    if (!is_sharded(pursuit) || can_share_shards(pursuit))
-        return true;
-    const struct shard_client client = {"site", addresses_of_process(), .timeout_ns = pursuit->timeout_ns};
-    json_t *shards = shard_ask(&client, (const char *const[]){"SHARD.LIST", NULL});
-    json_t *status = shards != NULL ? shard_ask(&client, (const char *const[]){"SHARD.STATUS", NULL}) : NULL;
-    const json_t *nodes = json_object_get(status, "nodes");
-    long long bytes = 0;
-    bool fits = status != NULL;
-    for (size_t i = 0; i < json_array_size(shards); i++)
-        bytes += figure_integer(json_array_get(shards, i), "bytes");
-    for (size_t i = 0; fits && i < json_array_size(nodes); i++) {
-        const json_t *figures = json_array_get(nodes, i);
-        const struct listed_node *node = member_view_node(cluster_of(pursuit),
-                                                          (uint32_t)figure_integer(figures, "node"));
-        long long capacity = figure_integer(figures, "capacity");
-        if (node != NULL && !listed_node_is_replica(node) && !copies_everything(node) && capacity > 0 &&
-            capacity < bytes)
-            fits = pursuit_fail(pursuit,
-                                "node %u would copy all shards, which take %lld bytes, and it has %lld for data; raise "
-                                "its --memory-limit, or `maxmemory` if that is set\nNothing was changed.",
-                                node->seat.node, bytes, capacity);
-    }
-    json_decref(shards);
-    json_decref(status);
-    return fits;
 }
 
 /* A replica's maxmemory begins to evict when it is promoted. A full cache is always a little over its limit. */
@@ -337,7 +297,7 @@ static int site(int argc, char **argv)
     if (replica_site_fault(span_string(wish.former)) != NULL)
         subcommand_refuse(&cli_site, "%s", replica_site_fault(span_string(wish.former)));
     if (!pursuit_begin(pursuit) || !find_heirs(pursuit, &wish) || !check_groups(pursuit, &wish) ||
-        !check_quorums(pursuit) || !check_memory(pursuit) || !check_maxmemory(pursuit, &wish))
+        !check_quorums(pursuit) || !check_maxmemory(pursuit, &wish))
         return CLI_FAILED;
     const struct member_view *view = cluster_of(pursuit);
     for (const struct listed_node *node = view->nodes; node < view->nodes + view->node_count; node++)

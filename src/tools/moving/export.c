@@ -26,7 +26,6 @@ struct exporting {
     bool replace;
     struct remote remote;
     enum export_target target;
-    bool only_strings; /* the cluster is below LEVEL_TYPES, and has no DUMP */
     const char *path;
     FILE *file;
     size_t cached; /* for durable_write_behind */
@@ -120,23 +119,6 @@ static void drain(struct exporting *exporting)
     buffer_clear(out);
 }
 
-/* Below LEVEL_TYPES a cluster has strings in database 0, and nothing else. Only it can tell, since a gateway does not
- * know its level. */
-static bool has_only_strings(struct remote *remote)
-{
-    struct resp_value answers;
-    for (uint64_t since_ns = 0;; remote_pause(remote, &since_ns)) {
-        requests_add(&remote->requests, "FUNCTION DUMP");
-        if (remote_try(remote, &answers))
-            break;
-    }
-    const struct resp_value *answer = answer_at(&answers, 0);
-    bool refused = resp_value_is_error(answer) && (strstr(answer->text, "strings in database 0 only") != NULL ||
-                                                   strstr(answer->text, "ERR unknown command") != NULL);
-    resp_value_free(&answers);
-    return refused;
-}
-
 static void write_functions(struct exporting *exporting)
 {
     requests_add(&exporting->remote.requests, "FUNCTION DUMP");
@@ -145,7 +127,7 @@ static void write_functions(struct exporting *exporting)
     resp_value_free(&answers);
 }
 
-/* With the answers of DUMP or GET, and of PEXPIRETIME. */
+/* With the answers of DUMP and PEXPIRETIME. */
 static void write_key(struct exporting *exporting, struct span key, const struct resp_value *value, int64_t deadline_ms)
 {
     enum { GONE = -2 };
@@ -158,13 +140,7 @@ static void write_key(struct exporting *exporting, struct span key, const struct
         rdb_write_unsigned(writer, RDB_DEADLINE_MS, 1);
         rdb_write_unsigned(writer, (uint64_t)deadline_ms, 8);
     }
-    if (exporting->only_strings) {
-        rdb_write_unsigned(writer, RDB_STRING, 1);
-        rdb_write_string(writer, key);
-        rdb_write_string(writer, answer_text(value));
-    } else {
-        export_value(writer, exporting->target, key, answer_text(value));
-    }
+    export_value(writer, exporting->target, key, answer_text(value));
     drain(exporting);
     exporting->keys++;
 }
@@ -181,8 +157,7 @@ static void write_database(struct exporting *exporting, int64_t db)
     for (; keys != NULL; keys = remote_scan(remote, &scan)) {
         requests_add(&remote->requests, "SELECT %d", db);
         for (size_t i = 0; i < keys->count; i++) {
-            requests_add(&remote->requests, exporting->only_strings ? "GET %b" : "DUMP %b",
-                         answer_text(&keys->items[i]));
+            requests_add(&remote->requests, "DUMP %b", answer_text(&keys->items[i]));
             requests_add(&remote->requests, "PEXPIRETIME %b", answer_text(&keys->items[i]));
         }
         struct resp_value answers = remote_ask(remote);
@@ -224,11 +199,9 @@ static int run(int argc, char **argv)
     buffer_init(&bytes, moving_heap());
     remote_open(&exporting.remote);
     open_draft(&exporting);
-    exporting.only_strings = has_only_strings(&exporting.remote);
     rdb_write_bytes(&exporting.writer, span_string(heads[exporting.target]));
-    if (!exporting.only_strings)
-        write_functions(&exporting);
-    for (int64_t db = 0; db < (exporting.only_strings ? 1 : KV_DATABASES); db++)
+    write_functions(&exporting);
+    for (int64_t db = 0; db < KV_DATABASES; db++)
         write_database(&exporting, db);
     rdb_write_unsigned(&exporting.writer, RDB_END, 1);
     drain(&exporting);

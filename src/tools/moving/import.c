@@ -24,7 +24,6 @@ static void begin(struct import *import, struct wish *wish)
 {
     *import = (struct import){.replace = wish->replace, .unsupported.skip = wish->skip_unsupported};
     remote_open(&wish->remote);
-    import->level = remote_level(&wish->remote);
     batch_open(&import->batch, &wish->remote);
     int64_t count = count_keys(&wish->remote);
     if (count > 0 && !wish->replace)

@@ -15,7 +15,6 @@ struct import {
     struct batch batch;
     struct unsupported unsupported;
     bool replace;
-    uint32_t level;              /* of the cluster; 0: not known */
     bool keys_held, fields_held; /* some deadline of such is held (rewrite.h) */
 
     int64_t keys[KV_DATABASES], key_count, libraries; /* in the snapshots that have been checked */

@@ -5,7 +5,6 @@
 #include "tools/moving/import.h"
 #include "tools/moving/rewrite.h"
 #include "contract/command.h"
-#include "contract/level.h"
 #include "service/kv/dump/rdb_stream.h"
 
 struct pieces {
@@ -20,7 +19,7 @@ static void write_payload(struct rdb_writer *writer, const struct rdb_record *re
     if (only_groups)
         rdb_write_stream_unused(writer, record->tag);
     rdb_write_bytes(writer, only_groups ? record->groups : record->value);
-    /* A cluster below LEVEL_REDIS_8 takes the older types, but not the newer numbers of versions. */
+    /* Only the meaning of the newer types depends on the version. */
     rdb_write_trailer(writer, 0, record->tag < RDB_HASH_TIMED ? RDB_VERSION_WRITTEN : record->version);
 }
 
@@ -165,11 +164,6 @@ bool import_check_record(struct import *import, const struct rdb_record *record)
             unsupported_key(&import->unsupported, record->db, record->name, record->unsupported);
         return false;
     }
-    if ((record->tag == RDB_STREAM_4 || record->tag == RDB_STREAM_5) && import->level != 0 &&
-        import->level < LEVEL_REDIS_8)
-        moving_fail("the stream %s needs level %d, and the cluster is at level %" PRIu32
-                    "; upgrade all nodes, and run `lockstep level raise`",
-                    moving_quoted(record->name), LEVEL_REDIS_8, import->level);
     batch_refuse_size(&import->batch, record->name, record->name.size);
     if (goes_in_pieces(import, record))
         refuse_oversized_pieces(&import->batch, record);

@@ -137,16 +137,6 @@ void remote_open(struct remote *remote)
     moving_leaves(NULL);
 }
 
-uint32_t remote_level(struct remote *remote)
-{
-    json_t *status;
-    if (cluster_status(&remote->nodes.link, &status) != CLUSTER_OK)
-        return 0;
-    uint32_t level = (uint32_t)json_number_value(json_object_get(status, "level"));
-    json_decref(status);
-    return level;
-}
-
 int64_t remote_count(struct remote *remote, int64_t db)
 {
     requests_add(&remote->requests, "SELECT %d", db);

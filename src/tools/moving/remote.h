@@ -51,8 +51,6 @@ bool remote_misses_groups(struct remote *remote);
 /* Does a group have keys by a prefix? */
 bool remote_has_prefixes(struct remote *remote);
 
-/* The level of the cluster; 0 if the node does not know it, as a gateway does not. */
-uint32_t remote_level(struct remote *remote);
 int64_t remote_count(struct remote *remote, int64_t db);
 
 /* A walk through the keys of a database, or the fields of a hash. Each that stays comes once. */

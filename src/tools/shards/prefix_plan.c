@@ -5,7 +5,6 @@
 #include <stdlib.h>
 
 #include "admin/cluster.h"
-#include "contract/level.h"
 #include "tools/shards/prefix_sizes.h"
 #include "tools/words.h"
 
@@ -21,7 +20,7 @@ struct usage {
     struct candidate candidates[CANDIDATES_MAX];
     size_t count;
     bool is_sharded;
-    double bytes, level;
+    double bytes;
     const char *address;   /* of a node that has answered */
     const json_t *pending; /* the prefixes that an operator has asked for */
 };
@@ -67,7 +66,6 @@ static void read_usage(const json_t *nodes, struct usage *usage)
         if (figure_at(node, "silent") != NULL || figure_holds(node, "gateway"))
             continue;
         usage->is_sharded |= figure_at(node, "shards") != NULL;
-        usage->level = fmax(usage->level, figure(node, "level"));
         if (usage->address == NULL || data_bytes(node) > usage->bytes) {
             usage->address = figure_text(node, "address");
             usage->bytes = fmax(data_bytes(node), 0);
@@ -143,9 +141,7 @@ static void choose(json_t *plan, const struct usage *usage, uint32_t shards)
     double share = usage->bytes / shards;
     for (size_t i = 0; i < usage->count; i++)
         sizes[i] = (struct prefix_size){.prefix = key_prefix_of(span_string(usage->candidates[i].prefix))};
-    if (usage->level < LEVEL_TRANSFERS)
-        obstacle = phrase_of("that needs level %d", LEVEL_TRANSFERS);
-    else if (shards == 1)
+    if (shards == 1)
         obstacle = phrase_of("all keys will be in one shard");
     else if (!prefix_sizes_measure(usage->address, sizes, usage->count, share, why))
         obstacle = phrase_of("its keys could not be measured: %s", why);

@@ -10,8 +10,6 @@ static const char *verdict_of(const json_t *node)
 {
     if (!survey_answered(node))
         return "does not answer";
-    if (figure_at(node, "clock") == NULL)
-        return "runs an older release";
     if (figure(node, "clock.compared") < 2)
         return "hears no other clock";
     if (!figure_holds(node, "clock.truechimers"))

@@ -50,12 +50,8 @@ static void print_summary(const json_t *nodes, const json_t *findings)
     size_t examined = 0, count = findings_count_faults(findings);
     FOR_EACH (node, nodes) {
         examined += survey_answered(node);
-        if (survey_answered(node) && figure_at(node, "disk") == NULL)
-            printf("node %u runs an older release, which tells nothing of its disk and its timeouts\n",
-                   figure_id(node, "node"));
-        else if (survey_answered(node) && !figure_holds(node, "reads_tried"))
-            printf("no reads were tried at node %u: it runs an older release, or the user lacks +lockstep|probe\n",
-                   figure_id(node, "node"));
+        if (survey_answered(node) && !figure_holds(node, "reads_tried"))
+            printf("no reads were tried at node %u: the user lacks +lockstep|probe\n", figure_id(node, "node"));
     }
     clock_summary_print(stdout, nodes);
     printf("examined groups, disks, network, clocks and settings of %zu of %zu nodes: ", examined,

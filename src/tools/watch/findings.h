@@ -22,7 +22,6 @@
     X(NO_LEADER, "no-leader", "critical")                                                                              \
     X(WRONG_KEYS, "wrong-keys", "critical")                                                                            \
     X(NO_READ, "no-read", "critical")                                                                                  \
-    X(OLD_GATEWAY, "old-gateway", "critical")                                                                          \
     X(PAUSED, "paused", "critical")                                                                                    \
     X(MEMORY_FULL, "memory-full", "critical")                                                                          \
     X(WRONG_ANSWERS, "wrong-answers", "critical")                                                                      \

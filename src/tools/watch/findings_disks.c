@@ -44,7 +44,7 @@ static void look_at_writes(const struct exam *exam, const json_t *node, uint32_t
 {
     static const char advice[] = "See what else uses that device (iostat -x 1) and whether it fails (dmesg); give the "
                                  "directory an SSD of its own.";
-    const char *directory = directory_of(figure_at(node, "disk"));
+    const char *directory = figure_text(node, "disk.path");
     const char *awaited = figure_text(node, "disk.waiting_directory"); /* only if it is the other side of a mirror */
     double usual_us = figure(node, "disk.writes.usual_us"), worst_us = figure(node, "disk.writes.worst_us");
     json_t *finding;
@@ -71,7 +71,7 @@ static void look_at_writes(const struct exam *exam, const json_t *node, uint32_t
 static json_t *finding_of_room(const struct exam *exam, const json_t *node, uint32_t id, const json_t *unsaved)
 {
     const json_t *disk = fullest_of(node);
-    const char *directory = directory_of(disk);
+    const char *directory = figure_text(disk, "path");
     double free_bytes = figure(disk, "free_bytes"), bytes = figure(disk, "bytes");
     double little_bytes = fmin(bytes * ROOM_LITTLE_PERCENT / 100, ROOM_AMPLE_GIB * 0x1p30);
     bool for_checkpoint = !(free_bytes < figure(node, "info.used_memory_dataset"));
@@ -115,7 +115,7 @@ static void look_at_medium(const struct exam *exam, const json_t *node, uint32_t
     json_t *finding =
         finding_add(exam, FINDING_TMPFS, id,
                     "data of node %u is %.300s, on tmpfs: a reboot loses it\nMove the directory to a disk.", id,
-                    directory_of(figure_at(node, "disk")));
+                    figure_text(node, "disk.path"));
     remedy_move((struct advice){exam, finding}, node, "If the data matters");
 }
 

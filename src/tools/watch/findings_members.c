@@ -7,7 +7,6 @@
 #include "tools/watch/shard_rows.h"
 #include "tools/watch/survey.h"
 #include "tools/watch/tally.h"
-#include "contract/level.h"
 #include "contract/protocol.h"
 #include "protocol/registry.h"
 #include "service/broker/broker.h"
@@ -37,7 +36,7 @@ static void look_at_foreign(const struct exam *exam, const json_t *place)
                                               "can export what was written there.",
                                               figure_text(place, "silent"))};
     if (figure_find(exam->nodes, "node", id) == place && ids_have(default_members(exam), id)) {
-        if (data_path(figure_at(place, "foreign"))[0] == '\0') /* an older release does not tell it */
+        if (data_path(figure_at(place, "foreign"))[0] == '\0')
             return;
         json_t *process = json_copy(figure_at(place, "foreign"));
         json_object_set(process, "node", figure_at(place, "node"));
@@ -146,14 +145,12 @@ static bool is_unfinished(const struct exam *exam, const json_t *intent)
     return lingering_node(exam, intent) != 0;
 }
 
-/* The first of them, or NULL. An older release has only "intent". */
+/* The first of them, or NULL. */
 static const json_t *unfinished_intent(const struct exam *exam)
 {
     FOR_EACH (node, exam->nodes) {
         if (figure_holds(node, "gateway")) /* it may be told of the beginning, but not of the end */
             continue;
-        if (is_unfinished(exam, figure_at(node, "intent")))
-            return figure_at(node, "intent");
         FOR_EACH (intent, figure_at(node, "intents"))
             if (is_unfinished(exam, intent))
                 return intent;
@@ -395,19 +392,6 @@ static void look_at_views(const struct exam *exam, const json_t *node, uint32_t 
     json_decref(groups);
 }
 
-/* The cluster's level does not wait for gateways. The first release tells no level. */
-static void look_at_gateway(const struct exam *exam, const json_t *node, uint32_t id)
-{
-    if (!survey_answered(node) || figure(node, "level_newest") >= LEVEL_SHARDS || !is_sharded(exam))
-        return;
-    struct advice advice = {exam, finding_add(exam, FINDING_OLD_GATEWAY, id,
-                                              "gateway %u runs a release without shards, so its requests for their "
-                                              "keys hang or get TRYAGAIN\nUpgrade it, or send its clients elsewhere.",
-                                              id)};
-    remedy_begin(advice, "When this release is installed on its machine");
-    step_restart(advice, node, NULL);
-}
-
 void findings_of_members(const struct exam *exam)
 {
     if (cluster_is_unformed(exam->nodes))
@@ -421,9 +405,7 @@ void findings_of_members(const struct exam *exam)
     FOR_EACH (node, exam->nodes) {
         if (figure_at(node, "foreign") != NULL)
             look_at_foreign(exam, node);
-        else if (figure_holds(node, "gateway"))
-            look_at_gateway(exam, node, figure_id(node, "node"));
-        else if (!node_is_cut_off(exam->nodes, node))
+        else if (!figure_holds(node, "gateway") && !node_is_cut_off(exam->nodes, node))
             look_at_votes(exam, intent, node, figure_id(node, "node"));
         look_at_views(exam, node, figure_id(node, "node"));
     }

@@ -23,10 +23,10 @@ static struct phrase as_megabytes(double bytes)
     return phrase_of("%.0fmb", ceil(bytes / 0x1p20));
 }
 
-/* That of its container, or of --memory-limit. An older release tells only the size of its machine. */
+/* That of its machine or container, or of --memory-limit. */
 static double memory_of(const json_t *node)
 {
-    return fmin(figure(node, "settings.memory_limit_bytes"), figure(node, "info.total_system_memory"));
+    return figure(node, "settings.memory_limit_bytes");
 }
 
 /* Applies a function of node/memory_margin.h to a figure, which may be missing or absurd. */
@@ -35,7 +35,7 @@ static double apply(uint64_t (*function)(uint64_t), double bytes)
     return bytes >= 0 && bytes < 0x1p62 ? (double)function((uint64_t)bytes) : bytes;
 }
 
-/* A figure that an older release does not tell. */
+/* For a figure whose 0 means that there is none. */
 static double figure_or(const json_t *object, const char *path, double otherwise)
 {
     return figure_holds(object, path) ? figure(object, path) : otherwise;
@@ -371,15 +371,13 @@ struct service_room {
     bool by_maxmemory, full;
 };
 
-/* At an older release, the maxmemory with which any member was started is the limit. */
 static struct service_room room_at(const json_t *node, const json_t *own)
 {
-    bool tells = figure_at(own, "limit_bytes") != NULL;
-    double maxmemory = figure_or(tells ? own : node, tells ? "maxmemory" : "settings.maxmemory", INFINITY);
+    double maxmemory = figure_or(own, "maxmemory", INFINITY);
     struct service_room room = {.node = node,
                                 .group = own,
                                 .bytes = figure(own, "bytes") - figure_or(own, "history_bytes", 0),
-                                .limit = fmin(maxmemory, figure(own, tells ? "limit_bytes" : "bytes_max"))};
+                                .limit = fmin(maxmemory, figure(own, "limit_bytes"))};
     room.by_maxmemory = maxmemory <= room.limit && isfinite(maxmemory);
     room.full = figure_holds(own, "refuses_writes") || room.bytes > FULL * room.limit;
     return room;
@@ -390,7 +388,6 @@ static bool is_tight(const struct service_room *room)
     return room->full || room->bytes > FINDING_NEARLY * room->limit || (room->by_maxmemory && room->limit < TINY_BYTES);
 }
 
-/* NULL at an older release. */
 static const json_t *largest_content(const json_t *group)
 {
     const json_t *largest = NULL;

@@ -115,11 +115,11 @@ static void the_maxmemory_of_a_start_limits_the_names(void **state)
     (void)state;
     json_t *nodes = cluster_of(3, "[1,2,3]");
     json_t *group = json_array_get(figure_at(figure_find(nodes, "node", 3), "groups"), 0);
-    tell(nodes, 3, "{\"settings\": {\"maxmemory\": 4096}}");
+    json_object_update_new(group, json_pack("{sisisi}", "maxmemory", 4096, "limit_bytes", 100000000, "bytes", 100));
     assert_false(advises(nodes, "memory-"));
-    json_object_update_new(group, json_pack("{sssi}", "service", "names", "bytes", 100));
+    json_object_set_new(group, "service", json_string("names"));
     assert_true(advises(nodes, "memory-nearly-full") && advises(nodes, "the --maxmemory of the start"));
-    tell(nodes, 3, "{\"settings\": {\"maxmemory\": 1e7}}");
+    json_object_set_new(group, "maxmemory", json_integer(10000000));
     assert_false(advises(nodes, "memory-"));
     json_object_set_new(group, "bytes", json_integer(9900000));
     assert_true(advises(nodes, "memory-full"));
@@ -141,7 +141,7 @@ static void a_full_service_is_named_with_what_fills_it(void **state)
     add_group(nodes, 1, "[1,2,3]");
     tell(nodes, 2,
          "{\"service_bytes\": 9e7, \"key_bytes_max\": 1e7,"
-         "\"info\": {\"maxmemory\": 0, \"used_memory_dataset\": 9e7, \"total_system_memory\": 1.8e8}}");
+         "\"info\": {\"maxmemory\": 0, \"used_memory_dataset\": 9e7}, \"settings\": {\"memory_limit_bytes\": 1.8e8}}");
     tell_group(nodes, 2, 1, "{\"service\": \"names\", \"bytes\": 9e7, \"limit_bytes\": 9e7, \"history_bytes\": 4e7}");
     assert_false(advises(nodes, "memory-"));
     tell_group(nodes, 2, 1, "{\"refuses_writes\": true}");
@@ -268,17 +268,13 @@ static void hearsay_does_not_keep_a_dead_node_connected(void **state)
     json_decref(nodes);
 }
 
-/* The first release tells no "instance", and tries no reads. */
-static void a_member_of_the_first_release_must_catch_up_too(void **state)
+static void a_member_that_has_tried_no_read_must_catch_up_too(void **state)
 {
     (void)state;
     json_t *nodes = cluster_of(3, "[1,2,3]");
     tell_group(nodes, 1, 0, "{\"commit\": 5, \"applied\": 5}");
     tell_group(nodes, 2, 0, "{\"commit\": 900, \"applied\": 900}");
     tell_group(nodes, 3, 0, "{\"commit\": 900, \"applied\": 900}");
-    assert_false(can_stop(nodes, 2));
-    tell_group(nodes, 2, 0, "{\"instance\": 0}");
-    tell_group(nodes, 3, 0, "{\"instance\": 0}");
     assert_false(can_stop(nodes, 2));
     assert_true(can_stop(nodes, 1));
     tell_group(nodes, 1, 0, "{\"commit\": 900, \"applied\": 900}");
@@ -423,7 +419,7 @@ int main(void)
         cmocka_unit_test(a_removed_node_may_be_down),
         cmocka_unit_test(a_removal_that_has_only_drained_its_node_is_unfinished),
         cmocka_unit_test(hearsay_does_not_keep_a_dead_node_connected),
-        cmocka_unit_test(a_member_of_the_first_release_must_catch_up_too),
+        cmocka_unit_test(a_member_that_has_tried_no_read_must_catch_up_too),
         cmocka_unit_test(a_former_member_stays_until_its_successors_have_begun),
         cmocka_unit_test(wrong_keys_are_named_as_the_cause),
         cmocka_unit_test(an_agreed_time_that_stays_ahead_is_reported),

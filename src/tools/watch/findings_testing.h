@@ -52,7 +52,7 @@ static inline void add_group(json_t *nodes, int number, const char *members)
     json_decref(ids);
 }
 
-/* Sound nodes that are all connected. Like those of an older release, they tell neither directory nor process. */
+/* Sound nodes that are all connected. They tell only the figures that a test gives them. */
 static inline json_t *cluster_of(int count, const char *members)
 {
     json_t *nodes = json_array();

@@ -14,7 +14,6 @@ const json_t *group_at(const json_t *node, const json_t *group)
                                          : figure_find(figure_at(node, "groups"), "group", figure_id(group, "group"));
 }
 
-/* The first release tells no instance. It cannot change members, so that is 0. */
 static bool is_newer(const json_t *group, const json_t *other)
 {
     uint32_t instance = figure_id(group, "instance"), other_instance = figure_id(other, "instance");

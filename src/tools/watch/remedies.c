@@ -288,11 +288,8 @@ void step_start(struct advice advice, uint32_t node, const char *const *settings
 void step_restart(struct advice advice, const json_t *node, const char *const *settings)
 {
     uint32_t id = figure_id(node, "node");
-    /* The release without --take-over tells nothing of its disk. A node that does not answer may run that release. */
-    bool hands_over = figure_at(node, "disk") != NULL || is_service(advice, node);
+    bool hands_over = survey_answered(node) || is_service(advice, node);
     warn_of_stop(advice, id);
-    if (settings != NULL && survey_answered(node) && figure_at(node, "settings.memory_limit_bytes") == NULL)
-        remedy_note(advice, phrase_of("First install this release on node %u, whose own may lack these options", id));
     if (!hands_over)
         step_stop(advice, node);
     run_node(advice, id, settings, hands_over);
@@ -496,7 +493,7 @@ void remedy_recover(struct advice advice, const json_t *lost, const char *when)
 {
     const json_t *nodes = advice.exam->nodes, *first = figure_find(advice.exam->groups, "group", 0), *heir = NULL;
     FOR_EACH (node, nodes) {
-        if (has_data(node) && data_path(node)[0] == '\0') /* an older release does not tell it */
+        if (has_data(node) && data_path(node)[0] == '\0')
             return;
         if (heir == NULL && has_data(node))
             heir = node;

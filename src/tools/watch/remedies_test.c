@@ -54,32 +54,16 @@ static void a_relative_directory_is_in_no_command(void **state)
     json_t *nodes = cluster_of(3, "[1,2,3]");
     tell(nodes, 1, "{\"disk\": {\"directory\": \"data\", \"path\": \"/a/data\", \"in_memory\": true}}");
     assert_true(advises(nodes, "data of node 1 is /a/data,") && advises(nodes, "cp -a /a/data/. "));
-    tell(nodes, 1, "{\"disk\": {\"directory\": \"data\", \"in_memory\": true}}"); /* an older release */
+    tell(nodes, 1, "{\"disk\": {\"path\": \"data\", \"in_memory\": true}}"); /* its working directory is gone */
     assert_true(advises(nodes, "data of node 1 is data,") && advises(nodes, "cp -a \\\"${DATA_DIRECTORY:?}\\\"/. "));
     assert_true(advises(nodes, "\"DATA_DIRECTORY\": "));
     take_down(nodes, 2);
     take_down(nodes, 3);
     assert_false(advises(nodes, "--former-nodes"));
-    tell(nodes, 1, "{\"disk\": {\"directory\": \"/data\"}}");
+    tell(nodes, 1, "{\"disk\": {\"path\": \"/data\"}}");
     assert_true(advises(nodes, "lockstep recover /data"));
-    tell(nodes, 3, "{\"foreign\": {\"disk\": {\"directory\": \"data\"}}}");
+    tell(nodes, 3, "{\"foreign\": {\"disk\": {\"path\": \"data\"}}}");
     assert_false(advises(nodes, "mv "));
-    json_decref(nodes);
-}
-
-static void a_gateway_must_know_shards_once_there_are_some(void **state)
-{
-    (void)state;
-    json_t *nodes = cluster_of(4, "[1,2,3]");
-    tell(nodes, 4, "{\"gateway\":true,\"level_newest\":6}");
-    assert_false(advises(nodes, "old-gateway"));
-    tell(nodes, 1, "{\"shards\":[]}");
-    assert_true(advises(nodes, "gateway 4 runs a release without shards"));
-    tell(nodes, 4, "{\"level_newest\":10}");
-    assert_false(advises(nodes, "old-gateway"));
-    take_down(nodes, 4);
-    tell(nodes, 4, "{\"gateway\":true}");
-    assert_false(advises(nodes, "old-gateway"));
     json_decref(nodes);
 }
 
@@ -113,7 +97,8 @@ static void a_maxmemory_below_the_data_is_advised_with_its_price(void **state)
 {
     (void)state;
     json_t *nodes = cluster_of(3, "[1,2,3]");
-    tell(nodes, 1, "{\"info\": {\"maxmemory\": 9e9, \"total_system_memory\": 8e9, \"used_memory_dataset\": 2e9}}");
+    tell(nodes, 1,
+         "{\"settings\": {\"memory_limit_bytes\": 8e9}, \"info\": {\"maxmemory\": 9e9, \"used_memory_dataset\": 2e9}}");
     assert_true(advises(nodes, "To lower it on all nodes"));
     tell(nodes, 2, "{\"info\": {\"used_memory_dataset\": 3.5e9}}");
     assert_false(advises(nodes, "To lower it on all nodes"));
@@ -284,18 +269,13 @@ static void an_own_group_that_the_cluster_has_outgrown_gets_a_hint(void **state)
     json_decref(nodes);
 }
 
-static void only_a_node_that_can_hand_over_is_taken_over(void **state)
+static void a_node_that_answers_is_taken_over(void **state)
 {
     (void)state;
     json_t *nodes = cluster_of(3, "[1,2,3]");
     tell(nodes, 3, "{\"pid\": 77, \"settings\": {\"record\": true}}");
-    assert_false(advises(nodes, "--take-over"));
-    assert_true(advises(nodes, "kill 77 && "));
-    assert_true(advises(nodes, "First install this release on node 3"));
-    tell(nodes, 3, "{\"disk\": {}, \"settings\": {\"record\": true, \"memory_limit_bytes\": 1e9}}");
     assert_true(advises(nodes, "--take-over"));
     assert_false(advises(nodes, "kill 77"));
-    assert_false(advises(nodes, "First install"));
     json_decref(nodes);
 }
 
@@ -413,7 +393,6 @@ int main(void)
         cmocka_unit_test(a_node_keeps_data_that_the_others_cannot_give_back),
         cmocka_unit_test(no_command_has_an_unknown_directory_or_process),
         cmocka_unit_test(a_relative_directory_is_in_no_command),
-        cmocka_unit_test(a_gateway_must_know_shards_once_there_are_some),
         cmocka_unit_test(a_gateway_is_not_ended_by_stopping_the_service),
         cmocka_unit_test(more_room_for_one_node_takes_none_from_another),
         cmocka_unit_test(a_maxmemory_below_the_data_is_advised_with_its_price),
@@ -428,7 +407,7 @@ int main(void)
         cmocka_unit_test(a_replica_is_replaced_by_a_replica),
         cmocka_unit_test(a_service_must_grow_with_a_sharded_cluster),
         cmocka_unit_test(an_own_group_that_the_cluster_has_outgrown_gets_a_hint),
-        cmocka_unit_test(only_a_node_that_can_hand_over_is_taken_over),
+        cmocka_unit_test(a_node_that_answers_is_taken_over),
         cmocka_unit_test(only_the_change_in_question_is_cancelled),
         cmocka_unit_test(an_unknown_directory_is_not_emptied),
         cmocka_unit_test(a_recovered_node_leaves_its_mirror_behind),

@@ -130,23 +130,15 @@ static bool was_compared_already(const struct scrubbing *run, const json_t *node
            figure(node, "scrub.left_compared") > figure(former(run, node), "scrub.comparisons");
 }
 
-/* With a short --scrub-interval the nodes may never all be idle, so only the first whole pass after the request is
- * waited for. An older node does not tell that from later ones. */
-static bool is_in_pass(const json_t *node)
-{
-    if (figure_at(node, "scrub.asked_left") != NULL)
-        return figure_holds(node, "scrub.asked_left");
-    return figure_holds(node, "scrub.reads") || figure_holds(node, "scrub.groups_left");
-}
-
-/* What the pass waits for at that node; empty: nothing. */
+/* What the pass waits for at that node; empty: nothing. With a short --scrub-interval the nodes may never all be idle,
+ * so only the first whole pass after the request is waited for. */
 static struct phrase work_left(const struct scrubbing *run, const json_t *node)
 {
     uint32_t id = figure_id(node, "node");
     if (!scrubs(node))
         return scrubs(figure_find(run->before, "node", id)) ? phrase_of("node %u does not answer", id)
                                                             : (struct phrase){0};
-    if (is_in_pass(node) && !was_compared_already(run, node))
+    if (figure_holds(node, "scrub.asked_left") && !was_compared_already(run, node))
         return phrase_of("node %u has %.0f files and %.0f groups to go", id, figure(node, "scrub.files_left"),
                          figure(node, "scrub.groups_left"));
     if (figure_holds(node, "scrub.unrepaired"))
@@ -166,26 +158,16 @@ static struct phrase all_work_left(const struct scrubbing *run)
     return (struct phrase){0};
 }
 
-/* Background passes go on while the one that was asked for is stuck. An older node does not count them apart. */
-static double bytes_done(const struct scrubbing *run, const json_t *node)
-{
-    if (figure_at(node, "scrub.asked_bytes") != NULL)
-        return growth(run, node, "scrub.asked_bytes");
-    return growth(run, node, "scrub.read_bytes") + growth(run, node, "scrub.compared_bytes");
-}
-
-/* Stays the same while nothing gets done. A checkpoint shows no progress until it is finished. */
+/* Stays the same while nothing gets done for the pass that was asked for, although background passes go on. A
+ * checkpoint shows no progress until it is finished. */
 static double progress(const struct scrubbing *run)
 {
-    double sum = 0;
-    FOR_EACH (node, run->nodes)
-        sum += bytes_done(run, node);
     FOR_EACH (node, run->nodes)
         FOR_EACH (group, figure_at(node, "groups"))
             if (work_left(run, node).text[0] != '\0' &&
                 (figure_holds(group, "checkpointing") || figure_holds(group, "adopting")))
                 return (double)clock_monotone_ns();
-    return sum + total_growth(run, "scrub.repaired_files");
+    return total_growth(run, "scrub.asked_bytes") + total_growth(run, "scrub.repaired_files");
 }
 
 /* A leader may change between the answers of two nodes, so one look at which all are idle does not suffice. */
@@ -240,12 +222,8 @@ static void judge_node(struct scrubbing *run, const json_t *node)
         return;
     if (!survey_answered(node))
         add_problem(run, "node %u was not scrubbed: %s", id, figure_text(node, "silent"));
-    else if (!scrubs(node))
-        add_problem(run, "node %u was not scrubbed: it runs an older release", id);
     else if (former(run, node) == NULL)
         add_problem(run, "node %u has restarted during the pass; scrub again", id);
-    else if (figure_holds(node, "scrub.groups_below_level"))
-        add_problem(run, "node %u was not compared: that needs level %d, so finish the upgrade", id, LEVEL_SCRUB);
     else if (figure_holds(node, "scrub.groups_disputed"))
         add_problem(run, "node %u differs from another, and no majority decides; see lockstep doctor", id);
     else if (growth(run, node, "scrub.slices_partial") > 0)

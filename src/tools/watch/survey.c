@@ -103,28 +103,6 @@ static void add_reads(json_t *node, const json_t *reads)
     }
 }
 
-static json_t *seats_with(const json_t *group, const char *flag)
-{
-    json_t *ids = json_array();
-    FOR_EACH (seat, figure_at(group, "seats"))
-        if (figure_holds(seat, flag))
-            json_array_append(ids, figure_at(seat, "node"));
-    return ids;
-}
-
-/* An older release tells its configurations only in MEMBER.LIST, and they matter most during an upgrade. */
-static void add_configurations(struct cluster_link *link, json_t *node)
-{
-    json_t *list = ask_json(link, (const char *const[]){"MEMBER.LIST", NULL});
-    FOR_EACH (listed, figure_at(list, "groups")) {
-        json_t *group = figure_find(figure_at(node, "groups"), "group", figure_id(listed, "group"));
-        json_object_set(group, "k", figure_at(listed, "k"));
-        json_object_set_new(group, "member_ids", seats_with(listed, "member"));
-        json_object_set_new(group, "planned_ids", seats_with(listed, "planned"));
-    }
-    json_decref(list);
-}
-
 enum cluster_outcome survey_member(struct cluster_link *link, json_t **out)
 {
     struct resp_value answer;
@@ -136,11 +114,8 @@ enum cluster_outcome survey_member(struct cluster_link *link, json_t **out)
         return outcome;
     json_t *reads = outcome == CLUSTER_OK ? await_reads(link) : NULL;
     outcome = cluster_status(link, out);
-    if (outcome == CLUSTER_OK) {
+    if (outcome == CLUSTER_OK)
         add_reads(*out, reads);
-        if (figure_at(*out, "memory_full") == NULL)
-            add_configurations(link, *out);
-    }
     json_decref(reads);
     return outcome;
 }

@@ -8,8 +8,8 @@
 enum { SURVEY_TIMEOUT_MS = 1500 };
 
 /* A cluster_reader: the status of one node, after it has tried a read in each group that is not idle. A group whose
- * read has not succeeded within a second gets a sentence in "read_failure". The node gets "reads_tried" unless it is
- * too old for that, or the user lacks the permission. */
+ * read has not succeeded within a second gets a sentence in "read_failure". The node gets "reads_tried" unless the
+ * user lacks the permission. */
 enum cluster_outcome survey_member(struct cluster_link *link, json_t **out);
 /* Gives each group "member_ids" where a node did not tell them, from the nodes that say that they are members.
  * Clears "connected" of the dormant peers that do not answer, if the survey shows that nobody can hear them. */
@@ -20,16 +20,10 @@ void survey_complete(const json_t *nodes);
  * have more queues than it lists. */
 enum cluster_outcome survey_node(struct cluster_link *link, json_t **out);
 
-/* The directory of a node's "disk" or of a side of its "mirror". An older release tells it only as it was given. */
-static inline const char *directory_of(const json_t *disk)
-{
-    return figure_text(disk, figure_at(disk, "path") != NULL ? "path" : "directory");
-}
-
 /* The node's data directory, for commands; "" unless its absolute path is known, since they run in another place. */
 static inline const char *data_path(const json_t *node)
 {
-    const char *path = directory_of(figure_at(node, "disk"));
+    const char *path = figure_text(node, "disk.path");
     return path[0] == '/' ? path : "";
 }
 

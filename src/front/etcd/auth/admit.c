@@ -182,10 +182,7 @@ static void take_authenticate(struct etcd_call *call, const ProtobufCMessage *me
     const Etcdserverpb__AuthenticateRequest *request = (const void *)message;
     const struct users *users = call->front->access.users;
     struct span name = span_string(request->name), password = span_string(request->password);
-    if (password.size > TOKEN_PASSWORD_SIZE_MAX) {
-        etcd_call_finish(call, GRPC_INVALID_ARGUMENT,
-                         "lockstep: a password for the etcd port may have at most 510 bytes");
-    } else if (!sender_is_shut_out(users, name) && login_answer(call, name, password)) {
+    if (!sender_is_shut_out(users, name) && login_answer(call, name, password)) {
         return;
     } else if (!users_demand_etcd_login(users) && users_find(users, name) == NULL &&
                users_find_trace(users, name) == NULL) {

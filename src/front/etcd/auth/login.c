@@ -4,7 +4,6 @@
 #include <sodium.h>
 
 #include "base/time.h"
-#include "front/etcd/auth/token_sealed.h"
 #include "front/etcd/etcd_front.h"
 #include "node/node_shards.h"
 #include "proto/admin.pb-c.h"
@@ -12,12 +11,7 @@
 
 static const int64_t AGAIN_NS = 100 * NS_PER_MS;
 
-/* Which of the two the client gets depends on the group's level, which its answer tells. */
-struct login {
-    char token[TOKEN_SIZE_MAX + 1], sealed[TOKEN_SIZE_MAX + 1];
-};
-
-/* NAMES_MALFORMED: the group is below LEVEL_STEPS. NAMES_ERROR_COUNT: these bytes are not the service's. */
+/* NAMES_ERROR_COUNT: these bytes are not the service's. */
 static enum names_error take_signers(struct etcd_front *front, struct span bytes)
 {
     struct names_answer answer;
@@ -28,13 +22,13 @@ static enum names_error take_signers(struct etcd_front *front, struct span bytes
     return answer.error;
 }
 
-/* The same from this node's own copy. NAMES_ERROR_COUNT: it has none. */
-static enum names_error take_signers_here(struct etcd_front *front)
+/* The same from this node's own copy. */
+static void take_signers_here(struct etcd_front *front)
 {
     buffer_clear(&front->command);
-    bool read = names_compose_signers(&front->command, (struct span){0}) &&
-                etcd_read_here(front, buffer_span(&front->command), &front->reply);
-    return read ? take_signers(front, buffer_span(&front->reply)) : NAMES_ERROR_COUNT;
+    if (names_compose_signers(&front->command, (struct span){0}) &&
+        etcd_read_here(front, buffer_span(&front->command), &front->reply))
+        (void)take_signers(front, buffer_span(&front->reply));
 }
 
 typedef void signers_done(const struct ask *ask, const struct answer *answer);
@@ -84,23 +78,16 @@ void login_turn(struct etcd_front *front)
 
 /* ---- logging in ---- */
 
-static void send_token(struct etcd_call *call, char *token)
-{
-    Etcdserverpb__ResponseHeader header = etcd_header(call->front, 0);
-    Etcdserverpb__AuthenticateResponse response = ETCDSERVERPB__AUTHENTICATE_RESPONSE__INIT;
-    response.header = &header;
-    response.token = token;
-    etcd_call_send(call, &response.base);
-}
-
 /* `added` is what the group has answered to the node's key. Without an answer the token works at least here, as for
  * serializable reads, and the key is added later. */
 static void finish_login(struct etcd_call *call, enum names_error added)
 {
-    struct login *login = call->state;
-    bool is_sealed = (added != NAMES_ERROR_COUNT ? added : take_signers_here(call->front)) == NAMES_MALFORMED;
-    call->front->late_signer.is_due |= added != NAMES_OK && !is_sealed;
-    send_token(call, is_sealed ? login->sealed : login->token);
+    Etcdserverpb__ResponseHeader header = etcd_header(call->front, 0);
+    Etcdserverpb__AuthenticateResponse response = ETCDSERVERPB__AUTHENTICATE_RESPONSE__INIT;
+    response.header = &header;
+    response.token = call->state;
+    call->front->late_signer.is_due |= added != NAMES_OK;
+    etcd_call_send(call, &response.base);
 }
 
 static void on_added(const struct ask *ask, const struct answer *answer)
@@ -115,13 +102,12 @@ bool login_answer(struct etcd_call *call, struct span name, struct span password
 {
     struct etcd_front *front = call->front;
     struct tokens *tokens = &front->tokens;
-    struct login *login = call->state = heap_alloc(front->access.heap, sizeof *login);
-    if (login == NULL) {
+    char *token = call->state = heap_alloc(front->access.heap, TOKEN_SIZE_MAX + 1);
+    if (token == NULL) {
         etcd_call_lacks_memory(call);
         return true;
     }
-    if (!token_make(tokens, front->access.users, name, password, etcd_wall_ns(front), login->token) ||
-        !token_seal(tokens, front->access.users, name, password, etcd_wall_ns(front), login->sealed))
+    if (!token_make(tokens, front->access.users, name, password, etcd_wall_ns(front), token))
         return false;
     if (token_signer_is_listed(tokens) && !node_knows_orderer(front->access.node, front->group.number))
         finish_login(call, NAMES_ERROR_COUNT);
@@ -133,7 +119,7 @@ bool login_answer(struct etcd_call *call, struct span name, struct span password
 void login_end(struct etcd_call *call)
 {
     if (call->state != NULL)
-        sodium_memzero(call->state, sizeof(struct login));
+        sodium_memzero(call->state, TOKEN_SIZE_MAX + 1);
     heap_free(call->front->access.heap, call->state);
 }
 
@@ -144,7 +130,7 @@ static bool lacks_signer(struct etcd_front *front, struct span token)
 {
     if (token.size == 0 || !token_lacks_signer(&front->tokens, token))
         return false;
-    (void)take_signers_here(front);
+    take_signers_here(front);
     return token_lacks_signer(&front->tokens, token);
 }
 

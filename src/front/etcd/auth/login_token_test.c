@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "front/etcd/auth/token_sealed.h"
+#include "front/etcd/auth/token.h"
 
 enum { NOW_NS = 1000, LIFE_NS = 300 };
 static struct known_user user;
@@ -14,7 +14,6 @@ static struct known_user *known[] = {&user};
 static struct users users = {.list = known, .count = 1};
 static struct tokens maker, judger; /* two nodes */
 static char token[TOKEN_SIZE_MAX + 1];
-static bool is_sealed;
 static char record[] = "\0\0\0\0\0\0\0\0" USER_DEFAULT_TEXT; /* with its birth */
 
 /* The user "default" with requirepass, or with NULL without it. */
@@ -29,7 +28,7 @@ static void require(const char *password)
 
 static bool make(const char *password)
 {
-    return (is_sealed ? token_seal : token_make)(&maker, &users, user.name, span_string(password), NOW_NS, token);
+    return token_make(&maker, &users, user.name, span_string(password), NOW_NS, token);
 }
 
 static enum token_verdict judge(int64_t wall_ns)
@@ -43,28 +42,20 @@ static void start_maker(uint64_t secret)
     maker = (struct tokens){.secret = {1, secret}, .life_ns = LIFE_NS};
 }
 
-static int with_signed(void **state)
+static int begin(void **state)
 {
     (void)state;
-    is_sealed = false;
     start_maker(2);
     judger = (struct tokens){.secret = {7, 8}};
     token_take_signers(&judger, token_signer(&maker));
     return 0;
 }
 
-static int with_sealed(void **state)
-{
-    (void)with_signed(state);
-    is_sealed = true;
-    return 0;
-}
-
 static void a_token_ends_with_its_time_or_its_password(void **state)
 {
     (void)state;
-    char password[TOKEN_PASSWORD_SIZE_MAX + 1] = "";
-    for (size_t size = 0; size <= TOKEN_PASSWORD_SIZE_MAX; size++) {
+    char password[600] = "";
+    for (size_t size = 0; size < sizeof password; size++) {
         memset(password, 0x80, size);
         require(password);
         assert_true(!make("wrong") && make(password));
@@ -203,18 +194,14 @@ static void a_token_in_use_outlasts_a_crowd_of_others(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(a_new_user_of_the_same_name_and_password_inherits_no_token, with_signed),
-        cmocka_unit_test_setup(a_token_stays_revoked_when_its_user_is_turned_back_on, with_signed),
-        cmocka_unit_test_setup(a_token_stays_revoked_when_its_user_is_turned_back_on, with_sealed),
-        cmocka_unit_test_setup(a_token_in_use_outlasts_a_crowd_of_others, with_signed),
-        cmocka_unit_test_setup(a_token_ends_with_its_time_or_its_password, with_signed),
-        cmocka_unit_test_setup(a_token_ends_with_its_time_or_its_password, with_sealed),
-        cmocka_unit_test_setup(a_token_stays_revoked_when_requirepass_is_changed_back, with_signed),
-        cmocka_unit_test_setup(a_token_that_is_changed_or_cut_is_false, with_signed),
-        cmocka_unit_test_setup(a_token_that_is_changed_or_cut_is_false, with_sealed),
-        cmocka_unit_test_setup(tokens_differ_and_follow_from_their_maker, with_signed),
-        cmocka_unit_test_setup(tokens_differ_and_follow_from_their_maker, with_sealed),
-        cmocka_unit_test_setup(tokens_for_two_passwords_differ_only_in_the_signature, with_signed),
-        cmocka_unit_test_setup(only_a_listed_signer_makes_tokens, with_signed)};
+        cmocka_unit_test_setup(a_new_user_of_the_same_name_and_password_inherits_no_token, begin),
+        cmocka_unit_test_setup(a_token_stays_revoked_when_its_user_is_turned_back_on, begin),
+        cmocka_unit_test_setup(a_token_in_use_outlasts_a_crowd_of_others, begin),
+        cmocka_unit_test_setup(a_token_ends_with_its_time_or_its_password, begin),
+        cmocka_unit_test_setup(a_token_stays_revoked_when_requirepass_is_changed_back, begin),
+        cmocka_unit_test_setup(a_token_that_is_changed_or_cut_is_false, begin),
+        cmocka_unit_test_setup(tokens_differ_and_follow_from_their_maker, begin),
+        cmocka_unit_test_setup(tokens_for_two_passwords_differ_only_in_the_signature, begin),
+        cmocka_unit_test_setup(only_a_listed_signer_makes_tokens, begin)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

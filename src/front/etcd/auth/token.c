@@ -14,11 +14,10 @@
 
 #include "access/proof.h"
 #include "base/panic.h"
-#include "front/etcd/auth/token_sealed.h"
 #include "service/users/user_since.h"
 
 enum {
-    SIGNED = 0xffff, /* a sealed token has the size of its user's name there */
+    SIGNED = 0xffff, /* the kind of token */
     SIGNER_AT = 2,
     END_AT = SIGNER_AT + 8,
     SERIAL_AT = END_AT + 8,
@@ -28,7 +27,7 @@ enum {
     SIGNED_SIZE_MAX = NAME_AT + USER_NAME_SIZE_MAX + SIGNATURE_SIZE,
 };
 _Static_assert(sizeof((struct tokens *)NULL)->secret_key == crypto_sign_SECRETKEYBYTES &&
-                   NAMES_SIGNER_SIZE == crypto_sign_PUBLICKEYBYTES && (int)SIGNED_SIZE_MAX <= (int)TOKEN_BYTES_MAX,
+                   NAMES_SIGNER_SIZE == crypto_sign_PUBLICKEYBYTES && (int)SIGNED_SIZE_MAX == (int)TOKEN_BYTES_MAX,
                "keys and tokens have room");
 
 static const uint8_t no_hash[USER_HASH_SIZE];
@@ -180,8 +179,9 @@ enum token_verdict token_judge(struct tokens *tokens, const struct users *users,
 {
     uint8_t room[TOKEN_SIZE_MAX];
     struct span bytes = decode(token, room);
+    *named = NULL;
     if (!is_signed(bytes))
-        return token_judge_sealed(users, bytes, wall_ns, named);
+        return TOKEN_FALSE;
     struct span name = span_of(bytes.data + NAME_AT, bytes.size - NAME_AT - SIGNATURE_SIZE);
     if ((*named = users_find(users, name)) == NULL) {
         *named = users_find_trace(users, name);

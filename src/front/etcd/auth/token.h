@@ -11,10 +11,7 @@
  * hashes, from a backup or from other tokens.
  *
  * As in etcd, each use of a token prolongs it, at the node where it is used. A node remembers that for so many tokens,
- * and forgets first those that have gained least.
- *
- * Below LEVEL_STEPS some nodes know only sealed tokens (token_sealed.h), so a login gets such a one. It is not
- * bound to the user's birth. */
+ * and forgets first those that have gained least. */
 #ifndef LOCKSTEP_ETCD_AUTH_TOKEN_H
 #define LOCKSTEP_ETCD_AUTH_TOKEN_H
 
@@ -23,8 +20,7 @@
 #include "service/names/names.h"
 
 enum {
-    TOKEN_PASSWORD_SIZE_MAX = 510,
-    TOKEN_BYTES_MAX = 2 + USER_NAME_SIZE_MAX + 8 + 24 + TOKEN_PASSWORD_SIZE_MAX + 2 + 16,
+    TOKEN_BYTES_MAX = 2 + 3 * 8 + USER_NAME_SIZE_MAX + 64,
     TOKEN_SIZE_MAX = BASE64_SIZE(TOKEN_BYTES_MAX),
     TOKEN_SIGNERS_MAX = 2 * NAMES_SIGNERS_MAX,
     TOKENS_REMEMBERED = 2048,

@@ -170,8 +170,6 @@ static void on_changed(const struct ask *ask, const struct answer *answer)
         etcd_call_finish(call, GRPC_UNAVAILABLE, "etcdserver: request timed out");
     else if (answer->kind != ANSWER_VALUE)
         etcd_call_unavailable(call, answer->bytes);
-    else if (span_equal(token.text, span_string(KV_ERROR_UNKNOWN)))
-        etcd_call_finish(call, GRPC_UNIMPLEMENTED, "lockstep: users and roles need level 11; upgrade all nodes");
     else
         etcd_call_finish(call, GRPC_INVALID_ARGUMENT,
                          "lockstep: a user or a role may have 16 KiB of rules, and all together 64 MiB");
@@ -258,8 +256,8 @@ static void set_password(struct etcd_call *call, enum roles_action action, const
 {
     uint8_t hash[USER_HASH_SIZE];
     user_hash(span_string(password), hash);
-    if (hashed[0] != '\0' || strlen(password) > TOKEN_PASSWORD_SIZE_MAX)
-        etcd_call_finish(call, GRPC_INVALID_ARGUMENT, "lockstep: give the password itself, with at most 510 bytes");
+    if (hashed[0] != '\0')
+        etcd_call_finish(call, GRPC_INVALID_ARGUMENT, "lockstep: give the password itself, and not its hash");
     else
         change_user(call, action, name, span_of(hash, sizeof hash));
 }

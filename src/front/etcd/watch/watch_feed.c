@@ -277,8 +277,8 @@ static int64_t feed_from(const struct watch_feed *feed)
     return feed->watcher_count > 0 && !feed->skips ? feed->next : INT64_MAX;
 }
 
-/* Takes the answer to a read from that revision. Returns true if the feed has caught up. Below LEVEL_STEPS, one
- * revision can be too large for an answer with all keys and their old values. */
+/* Takes the answer to a read from that revision. Returns true if the feed has caught up. A node that is short of
+ * memory may fail to read a large piece. Then only the watches that want it are to suffer. */
 static bool take_piece(struct watch_feed *feed, struct span bytes, int64_t from)
 {
     struct names_answer answer;

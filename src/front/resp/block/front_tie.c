@@ -93,7 +93,7 @@ enum front_outcome front_group_ask(struct front_call *call)
     if (!takes_words(front, group))
         return front_group_error(call,
                                  "ERR that group takes no words here: it needs a service such as desk, a protocol "
-                                 "with quorums, all its nodes upgraded, and to be asked at a node, not a gateway");
+                                 "with quorums, and to be asked at a node, not a gateway");
     if (front_encoded_size(&call->words, 2) > SPEECH_BYTES_MAX)
         return front_group_error(call, "ERR the words of GROUP.ASK are over the limit of 32 KiB");
     if (!front_may_submit(call->connection, group, false))

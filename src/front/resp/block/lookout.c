@@ -109,7 +109,7 @@ static void call(struct lookout *lookout, uint64_t count, enum lookout_news news
 
 /* ---- asking ---- */
 
-/* How many commands the answer has something for. A group at an earlier level does not count its elements. */
+/* How many commands the answer has something for. Only the elements of lists and sorted sets are counted. */
 static uint64_t ready_count(struct span value)
 {
     if (value.size > 0 && value.data[0] == '*' && resp_elements(value).size > 0)

@@ -126,8 +126,7 @@ static enum front_outcome begin(struct front_call *call, const struct walk *walk
         return front_refuse(call, "OOM no memory left to hold the request");
     memcpy(kept, walk, sizeof *walk);
     memset(kept + sizeof *walk, 0, room);
-    bool counts = call->spec->op == OP_CLUSTER_COUNTKEYSINSLOT && front_has_shards(call->front) &&
-                  shards_take_scopes(call->front);
+    bool counts = call->spec->op == OP_CLUSTER_COUNTKEYSINSLOT && front_has_shards(call->front);
     return counts ? count_in_shards(call) : step(call, then);
 }
 
@@ -387,8 +386,7 @@ enum front_outcome cluster_slot_stats(struct front_call *call)
 /* ---- CLUSTERSCAN ----
  *
  * A cursor is "GROUP-{TAG}-POSITION". Clients send the command to the owner of the cursor's slot, which the tag gives.
- * The position is SCAN's cursor in that group, and means the same at every node. Nodes of level 10 walk through one
- * shard after the other, and put a dot and a number behind GROUP. Such a walk begins again here. */
+ * The position is SCAN's cursor in that group, and means the same at every node. */
 
 static enum front_outcome scanned(struct front_call *call)
 {
@@ -425,13 +423,10 @@ static bool read_cursor(struct span text, struct walk *walk)
     uint64_t number;
     if (!take_until(&text, "-{", &head) || !take_until(&text, "}-", &tag))
         return false;
-    struct span group = head;
-    bool is_older = take_until(&head, ".", &group);
-    if ((is_older && !front_number(head, &number)) || !front_number(group, &number) || number >= NO_GROUP ||
-        !front_number(text, &walk->cursor) || tag.size == 0 || tag.size > TAG_SIZE_MAX)
+    if (!front_number(head, &number) || number >= NO_GROUP || !front_number(text, &walk->cursor) || tag.size == 0 ||
+        tag.size > TAG_SIZE_MAX)
         return false;
-    walk->group = is_older ? 0 : (uint32_t)number;
-    walk->cursor = is_older ? 0 : walk->cursor;
+    walk->group = (uint32_t)number;
     memcpy(walk->tag, tag.data, tag.size);
     return true;
 }

@@ -202,7 +202,7 @@ bool front_config_is_valid(const struct front_call *call)
 /* The replicated settings of a CONFIG SET without fault; false when there are none. */
 static bool shared_part(const struct front_call *call, struct shared_settings *out)
 {
-    if (call->spec->op != OP_CONFIG_SET || call->untyped || !front_config_is_valid(call))
+    if (call->spec->op != OP_CONFIG_SET || !front_config_is_valid(call))
         return false;
     bool any = false;
     *out = (struct shared_settings){0};
@@ -219,17 +219,6 @@ bool front_config_is_shared(const struct front_call *call)
 {
     struct shared_settings settings;
     return shared_part(call, &settings);
-}
-
-bool front_config_is_usual(const struct front_call *call)
-{
-    struct shared_settings settings;
-    if (!shared_part(call, &settings))
-        return false;
-    for (uint32_t i = 0; i < KV_SETTING_COUNT; i++)
-        if (settings.chosen[i] && settings.values[i] != kv_setting_specs[i].usual)
-            return false;
-    return true;
 }
 
 bool front_config_encode(const struct front_call *call, struct buffer *out)

@@ -30,8 +30,6 @@ bool config_time_read(struct span text, int64_t unit_ns, uint64_t *out);
 bool front_settings_choose(struct shared_settings *settings, uint32_t place, struct span value, char *why);
 /* Appends OP_CONFIGURE of those that are chosen. */
 bool front_settings_encode(const struct shared_settings *settings, struct buffer *out);
-/* Is one chosen that a group knows only from LEVEL_REDIS_8 on? */
-bool front_settings_need_redis_8(const struct shared_settings *settings);
 /* All of them, as this node's copy of `default` has them; without one, as it last heard. */
 struct shared_settings front_settings_now(struct front *front);
 /* Chooses the settings in an answer to OP_SETTINGS. False: it is an error. */

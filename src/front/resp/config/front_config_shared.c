@@ -110,14 +110,6 @@ bool front_settings_encode(const struct shared_settings *settings, struct buffer
     return access_compose(out, OP_CONFIGURE, arguments, count);
 }
 
-bool front_settings_need_redis_8(const struct shared_settings *settings)
-{
-    for (uint32_t i = KV_SETTING_REDIS_8_FIRST; i < KV_SETTING_COUNT; i++)
-        if (settings->chosen[i])
-            return true;
-    return false;
-}
-
 bool front_settings_read(struct span answer, struct shared_settings *out)
 {
     if (answer.size == 0 || answer.data[0] != '%')

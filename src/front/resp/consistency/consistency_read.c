@@ -26,14 +26,16 @@ static bool allows(struct connection *connection, uint32_t group, uint64_t *inde
                : freshness_allows(front, group, *index, consistency_of(connection).bound_ms);
 }
 
-/* A read that is deferred, because a transaction has its key or another shard does, must wait at the group. */
+/* A read that is deferred, because a transaction has its key or another shard does, must wait at the group. So must
+ * one that the copy does not know yet, because it is replaying an old log. */
 static bool execute(struct connection *connection, uint32_t group, uint64_t index, struct span command,
                     struct buffer *reply)
 {
     connection->front->listening.reader = connection;
     bool done = node_read_local(connection->front->node, group, command, reply);
     connection->front->listening.reader = NULL;
-    if (!done || await_is_deferred(buffer_span(reply)))
+    if (!done || await_is_deferred(buffer_span(reply)) ||
+        span_equal(buffer_span(reply), span_string("-" KV_ERROR_UNKNOWN "\r\n")))
         return false;
     if (read_session_tracks(connection, group))
         read_session_raise(connection, group, index);

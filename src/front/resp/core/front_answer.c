@@ -48,8 +48,6 @@ static struct span value_of(struct connection *connection, const struct slot *sl
         cluster_note_failure(connection);
     }
     struct span value = answer->kind == ANSWER_VALUE ? answer->bytes : buffer_span(&front->value);
-    if (value.size > 0 && value.data[0] == '-')
-        value = front_explain_error(connection, slot->op, value);
     if (slot->meaning == MEANING_PLAIN || slot->meaning == MEANING_WRITE)
         return value;
     FOR_FRONT_PARTS_WITH(hear, value = part->hear(connection, slot, answer, value));
@@ -99,8 +97,6 @@ static void note_answered(struct connection *connection, const struct slot *slot
 /* Some commands of operators get OK from the group although a rival came first. Returns an error reply, or NULL. */
 static const char *objection_to(struct front *front, uint16_t op)
 {
-    if (op == OP_GROUP_ENROL)
-        return front_group_enrol_objection(front);
     bool has_condition = op == OP_SHARD_SPLIT || op == OP_SHARD_MERGE || op == OP_SHARD_TOGETHER ||
                          op == OP_SHARD_APART;
     return has_condition ? shard_objection(front) : NULL;

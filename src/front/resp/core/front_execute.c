@@ -211,12 +211,7 @@ static enum front_outcome refuse_unsupported(struct front_call *call)
 enum front_outcome front_dispatch(struct front_call *call)
 {
     struct front *front = call->front;
-    uint32_t group;
-    if (front_new_level_unknown(call, &group))
-        return front_new_level_ask(call, group, front_dispatch);
     RETURN_IF_A_PART_TAKES(take, call);
-    if (front_level_unknown(call, &group))
-        return front_level_ask(call, group, front_dispatch);
     RETURN_IF_A_PART_TAKES(route, call);
     if (call->spec->kind != COMMAND_FRONT)
         return call->connection->gathers ? stretch_join(call) : submit(call);
@@ -247,10 +242,8 @@ static bool goes_straight(const struct front_call *call)
 {
     return (call->spec->op < OP_TYPES_FIRST && call->spec->first_key != 0 && call->connection->caller.db == 0) ||
            ((call->spec->key_flags & (KEYS_OF_ALL_GROUPS | KEYS_OF_GROUPS_HERE)) == 0 &&
-            call->front->access.known.list[0].level >= LEVEL_TYPES && node_directory(call->front->node)->count == 0 &&
-            !command_wraps(call->spec->op) && (call->spec->flags & CMD_ADMIN) == 0 &&
-            (call->spec->op < OP_REDIS_8_FIRST ||
-             call->front->access.known.list[0].level >= front_level_of_new(call->spec)));
+            node_directory(call->front->node)->count == 0 && !command_wraps(call->spec->op) &&
+            (call->spec->flags & CMD_ADMIN) == 0);
 }
 
 /* Members execute what was handed in together without a pause, and a word can be an element to insert. A full pipeline

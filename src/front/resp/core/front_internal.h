@@ -16,7 +16,7 @@
  *     front_execute.c      its way: checks, and then to that function or to the node
  *     front_route.c        which group owns its keys
  *     front_key_groups.c   which groups have keys at all
- *     front_level.c        what a group must have agreed on before it gets the command
+ *     front_level.c        LOCKSTEP RAISE
  *     front_errand.c       how groups are asked before that
  *     front_submit.c       what a command's function uses: encoding, order, refusals
  *     front_wrapper.c      commands that wrap another: ONCE GUARD
@@ -206,7 +206,6 @@ struct front_call {
     const struct preview *preview;   /* of the command as it came; NULL in a transaction */
     bool rejected;                   /* before anything was executed */
     bool collected;                  /* by a transaction, for later */
-    bool untyped;                    /* a CONFIG SET below LEVEL_TYPES, with nothing to tell the groups */
     uint32_t reply_size;             /* of a reply that was made at once, for COMMANDLOG */
 };
 
@@ -396,25 +395,8 @@ front_control front_everywhere;
 /* front_queues.c */
 front_plain front_queue_list;
 
-/* front_level.c: of groups that are served here. */
-/* True when the command needs a level of that group, which is not known to have it. */
-bool front_level_unknown(struct front_call *call, uint32_t *group);
-/* Finds out, and then refuses the command or goes on with `then`. */
-enum front_outcome front_level_ask(struct front_call *call, uint32_t group, front_control *then);
-/* The same pair for the commands from OP_REDIS_8_FIRST on, also when they are wrapped. */
-static inline uint32_t front_level_of_new(const struct command_spec *spec)
-{
-    return spec->op >= OP_RESERVES_FIRST ? LEVEL_RESERVES : spec->op >= OP_SHARDS_FIRST ? LEVEL_SHARDS : LEVEL_REDIS_8;
-}
-bool front_new_level_unknown(struct front_call *call, uint32_t *group);
-enum front_outcome front_new_level_ask(struct front_call *call, uint32_t group, front_control *then);
+/* front_level.c */
 front_plain front_lockstep_raise, front_lockstep_scrub;
-/* The error with which a group has just answered a command, or a better one if the cause is the group's level. */
-struct span front_explain_error(struct connection *connection, uint16_t op, struct span error);
-/* The answer as it is, unless it says that the group does not know a command of LEVEL_TRANSACTIONS. */
-struct span front_explain_unknown(struct span value);
-/* The same for the answer to OP_CONFIGURE, and a setting of LEVEL_REDIS_8. */
-struct span front_explain_setting(struct span value);
 
 /* front_upkeep.c */
 void front_upkeep_turn(struct front *front);
@@ -610,7 +592,6 @@ void front_print_client_address(const struct front_call *call, struct span addre
 void front_reply_category(struct buffer *reply, struct span category);
 /* Is it a faultless CONFIG SET that names replicated settings? One that gives them all their defaults? */
 bool front_config_is_shared(const struct front_call *call);
-bool front_config_is_usual(const struct front_call *call);
 /* Appends the service's part of such a command. */
 bool front_config_encode(const struct front_call *call, struct buffer *out);
 /* The error for a subcommand whose arguments it does not have, in Redis' words. */

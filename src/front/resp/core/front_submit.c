@@ -164,11 +164,3 @@ enum front_outcome front_group_error(struct front_call *call, const char *error)
     connection_answer_new(call->connection, buffer_span(&front->value));
     return FRONT_DONE;
 }
-
-struct span front_explain_unknown(struct span value)
-{
-    if (!span_equal(value, span_string("-" KV_ERROR_UNKNOWN "\r\n")))
-        return value;
-    return span_string("-TRYAGAIN this needs level 6, which a group takes when all its members are upgraded and "
-                       "connected; nothing was executed\r\n");
-}

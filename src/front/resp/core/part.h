@@ -74,8 +74,7 @@ struct front_part {
 
     /* These three see each command that cannot go straight to its group, until one of them returns something other than
      * FRONT_PASSED. `admit` refuses or delays a command that the connection may not give now. `take` claims one for an
-     * open transaction. `route` is called once the command's groups are known to have the level for it, and sends it
-     * another way than the command table says. */
+     * open transaction. `route` sends it another way than the command table says. */
     front_control *admit, *take, *route;
     /* Sees a command that the table does not have. front->value holds the error, which it may improve. */
     front_control *unknown;

@@ -11,11 +11,7 @@ _Static_assert(OP_MQTT_END - OP_MQTT_SESSIONS == BROKER_OP_END - BROKER_OP_SESSI
 
 static enum front_outcome answered(struct front_call *call)
 {
-    struct span reply = buffer_span(&call->connection->errand->parts[0].answer);
-    if (front_glob(span_string("-ERR this group runs the MQTT broker*"), reply))
-        return front_group_error(
-            call, "ERR sessions can be managed from level 11 on; upgrade all nodes, and let the level rise");
-    connection_answer_new(call->connection, reply);
+    connection_answer_new(call->connection, buffer_span(&call->connection->errand->parts[0].answer));
     return FRONT_DONE;
 }
 

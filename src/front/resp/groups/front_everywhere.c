@@ -74,7 +74,7 @@ bool front_goes_everywhere(const struct front_call *call)
 static enum front_outcome answer(struct front_call *call, const struct buffer *value)
 {
     if (value->size > 0 && resp_value_size(buffer_span(value)) == value->size)
-        connection_answer_new(call->connection, front_explain_setting(buffer_span(value)));
+        connection_answer_new(call->connection, buffer_span(value));
     else
         connection_break(call->connection); /* memory was lacking */
     return FRONT_DONE;

@@ -98,11 +98,10 @@ static bool has_mqtt_end(struct span route)
     return false;
 }
 
-/* Below the level of routes the command is unknown, and there are none. */
 static enum front_outcome routes_listed(struct front_call *call)
 {
     struct span answer = buffer_span(&call->connection->errand->parts[0].answer);
-    if (answer.data[0] == '-' && !span_equal(answer, span_string("-" KV_ERROR_UNKNOWN "\r\n")))
+    if (answer.data[0] == '-')
         return front_refuse_with(call, answer);
     for (struct span rest = resp_elements(answer), route; (route = resp_next(&rest)).size > 0;)
         if (has_mqtt_end(route))
@@ -202,27 +201,10 @@ enum front_outcome front_group_enrol(struct front_call *call)
                                  "ERR syntax error; it is GROUP.ENROL number [public keys in hexadecimal digits]");
     if (!front_group_node(call_argument(call, 1), &client.node))
         return front_group_error(call, bad_number);
-    struct roster roster;
-    if (node_roster(call->front->node, 0, &roster) && roster_place(&roster, client.node) >= 0 &&
-        !roster_has(&roster, client.node, SEAT_MEMBER)) /* below level 10, the directory knows the members only */
-        return front_group_error(call, bad_number);
     if (call->words.count == 3 && !front_group_key(call_argument(call, 2), client.key))
         return front_group_error(call, "ERR the public keys are 128 hexadecimal digits: the 64 bytes of the client's "
                                        "file node-N");
     return front_group_update(call, encode_enrol, &client);
-}
-
-/* Below level 10, the directory does not know of a learner that was admitted after the check above. */
-const char *front_group_enrol_objection(struct front *front)
-{
-    struct command command;
-    struct span number;
-    struct cluster_node listed;
-    if (!node_answered_command(front->node, &command) || !argument_next(&command.arguments, &number) ||
-        number.size != 4 || !node_cluster_node(front->node, load_u32(number.data), &listed))
-        return NULL;
-    return "-ERR a node was admitted under that number at the same time; undo this enrolment with GROUP.EXPEL, and "
-           "give the gateway another number\r\n";
 }
 
 enum front_outcome front_group_expel(struct front_call *call)

@@ -12,8 +12,6 @@ bool front_group_has_directory(const struct front_call *call);
  * when there is no room for it. */
 enum front_outcome front_group_update(struct front_call *call, bool (*encode)(struct buffer *out, const void *context),
                                       const void *context);
-/* While the group's OK to GROUP.ENROL is heard: the reply that replaces it if a node has that number, or NULL. */
-const char *front_group_enrol_objection(struct front *front);
 /* Copies a word that may be a name in the directory: 1 to 31 bytes, none of them zero. */
 bool front_group_name(struct span text, char out[DIRECTORY_TEXT_SIZE_MAX + 1]);
 /* The number of a node or gateway. */

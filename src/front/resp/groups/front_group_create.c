@@ -220,10 +220,8 @@ static const char *check_spec(struct front *front, struct wish *wish)
 }
 
 /* Heartbeats are an option of each node, so the protocol cannot check this itself. */
-static const char *check_lease(const struct front *front, const struct group_spec *first, const struct wish *wish)
+static const char *check_lease(const struct group_spec *first, const struct wish *wish)
 {
-    if (node_levels(front->node).agreed < LEVEL_LEASES)
-        return "ERR leases need all nodes of the cluster upgraded and connected, and its level raised to 10";
     if (lease_length_ns(wish->settings) < 2 * first->tuning.heartbeat_ns)
         return "ERR a lease must be at least twice the heartbeat, since heartbeats renew it; give a longer one";
     return NULL;
@@ -256,10 +254,6 @@ static const char *check(struct front_call *call, struct wish *wish)
         return unknown_protocol(front, wish->texts[1]);
     if (wish->spec.service == NULL || wish->spec.service == &kv_groups_service)
         return unknown_service(front, wish->texts[2]);
-    if (node_directory(front->node)->count >= DIRECTORY_GROUPS_FEW &&
-        node_levels(front->node).agreed < LEVEL_TRANSACTIONS)
-        return "ERR more than 16 groups beside default need all nodes of the cluster upgraded and connected, and its "
-               "level raised to 6";
     error = read_members(front, wish);
     if (error == NULL)
         error = check_members(front, wish);
@@ -269,11 +263,7 @@ static const char *check(struct front_call *call, struct wish *wish)
         error = check_spec(front, wish);
     const struct protocol *protocol = wish->spec.protocol;
     if (error == NULL && protocol->settings == lease_settings && wish->settings[0] != '\0')
-        error = check_lease(front, status.spec, wish);
-    if (error == NULL && node_levels(front->node).agreed < LEVEL_SETTINGS &&
-        (wish->settings[0] != '\0' || (protocol->settings != NULL && !protocol_is_consensus(protocol))))
-        return "ERR a protocol that has settings needs all nodes of the cluster upgraded and connected, and its level "
-               "raised to 8";
+        error = check_lease(status.spec, wish);
     return error;
 }
 

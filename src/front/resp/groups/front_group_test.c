@@ -71,17 +71,6 @@ static void test_prefix_chooses_the_group(void **state)
     end(&f);
 }
 
-/* Members of an older build would not know which keys the transaction takes. */
-static void test_a_command_over_two_groups_needs_their_level(void **state)
-{
-    (void)state;
-    struct fixture f = begin();
-    f.w.node->level = f.w.node->agreed_level = LEVEL_REDIS_8 - 1;
-    assert_has(client_answer(&f.w, f.c, "MULTI\r\nMSETEX 2 a:1 x b:1 y\r\n"), "-TRYAGAIN this needs level 9");
-    assert_has(client_answer(&f.w, f.c, "EXEC\r\n"), "-EXECABORT");
-    end(&f);
-}
-
 static void test_groups_do_not_mix(void **state)
 {
     (void)state;
@@ -146,18 +135,6 @@ static void test_a_pipeline_keeps_its_order(void **state)
     f.w.node->hold[0] = false;
     fake_world_turn(&f.w);
     client_expect(f.c, "+OK\r\n+OK\r\n+OK\r\n$1\r\n1\r\n");
-    end(&f);
-}
-
-static void test_the_seventeenth_group_needs_its_level(void **state)
-{
-    (void)state;
-    struct fixture f = begin();
-    f.w.node->spec.service = &kv_groups_service;
-    f.w.node->level = LEVEL_TRANSACTIONS - 1;
-    for (char name[] = "x0"; f.w.node->directory.count < DIRECTORY_GROUPS_FEW; name[0]--)
-        add(&f.w.node->directory, name, name, 1);
-    assert_has(client_answer(&f.w, f.c, "GROUP.CREATE y PROTOCOL raft\r\n"), "more than 16 groups beside default need");
     end(&f);
 }
 
@@ -449,12 +426,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_prefix_chooses_the_group),
-        cmocka_unit_test(test_a_command_over_two_groups_needs_their_level),
         cmocka_unit_test(test_groups_do_not_mix),
         cmocka_unit_test(test_other_nodes_are_named),
         cmocka_unit_test(test_transactions_of_one_group_go_there),
         cmocka_unit_test(test_a_pipeline_keeps_its_order),
-        cmocka_unit_test(test_the_seventeenth_group_needs_its_level),
         cmocka_unit_test(test_creation_is_checked),
         cmocka_unit_test(test_clients_are_checked),
         cmocka_unit_test(test_what_clients_see),

@@ -17,25 +17,21 @@ static const int64_t AGAIN_NS = NS_PER_S;
 static bool can_bequeath(const struct front *front, uint32_t group)
 {
     struct node_group_status first;
-    return node_group_status(front->node, 0, &first) && !first.adopting && first.level >= LEVEL_TYPES &&
+    return node_group_status(front->node, 0, &first) && !first.adopting &&
            first.state_index >= directory_find_number(node_directory(front->node), group)->created;
 }
 
-static bool inheritance_encode(struct front *front, uint32_t group, struct buffer *out)
+/* It fails while the copy executes a part of its log that is older than functions. */
+static bool inheritance_encode(struct front *front, struct buffer *out)
 {
     struct shared_settings settings = front_settings_now(front);
     struct buffer *commands = &front->text, *functions = &front->value;
     struct span dump = span_string("dump");
     buffer_clear(commands);
     buffer_clear(functions);
-    /* Below LEVEL_REDIS_8 a group would refuse all settings because of these. If one is not at its default, `default`
-     * has that level, and the new group is about to get it. */
-    for (uint32_t i = KV_SETTING_REDIS_8_FIRST; i < KV_SETTING_COUNT; i++)
-        settings.chosen[i] = settings.values[i] != kv_setting_specs[i].usual;
-    if (front_settings_need_redis_8(&settings) && !known_group_has_level(&front->access, group, LEVEL_REDIS_8))
-        return false;
     if (!front_settings_encode(&settings, commands) ||
-        !access_read_here(&front->access, 0, OP_FUNCTION_DUMP, &dump, functions))
+        !access_read_here(&front->access, 0, OP_FUNCTION_DUMP, &dump, functions) ||
+        front_fate_of(buffer_span(functions)) != FATE_DONE)
         return false;
     size_t first_size = commands->size;
     struct span restore[] = {span_string("restore"), resp_content(buffer_span(functions)), span_string("replace")};
@@ -141,7 +137,7 @@ static bool encode(struct front *front, const struct known_group *known, struct 
 {
     buffer_clear(out);
     if (is_to_inherit(known))
-        return inheritance_encode(front, known->number, out);
+        return inheritance_encode(front, out);
     return front->handover.leaves && unbinding_encode(front, known->number, out);
 }
 
@@ -150,8 +146,8 @@ static void tell(struct front *front, struct known_group *known)
 {
     uint32_t group = known->number;
     if ((known->marks & MARK_TELLING) != 0 || !(is_to_inherit(known) || front->handover.leaves) ||
-        !known_group_has_level(&front->access, group, LEVEL_TYPES) || !node_request_room(front->node, group, false) ||
-        (is_to_inherit(known) && !can_bequeath(front, group)) || !encode(front, known, &front->other))
+        !node_request_room(front->node, group, false) || (is_to_inherit(known) && !can_bequeath(front, group)) ||
+        !encode(front, known, &front->other))
         return;
     const struct ask ask = {.group = group, .command = buffer_span(&front->other), .done = told, .context = front};
     if (ask_begin(&front->access, &ask))

@@ -121,14 +121,6 @@ static void put_request(const struct connection *connection, struct command comm
 
 /* ---- asking the group for the ids of a reader of streams ---- */
 
-/* Unlike a read of the node's copy, that question can wait for a transaction that holds the stream. */
-static bool group_tells_ids(const struct connection *connection)
-{
-    struct node_group_status status;
-    return !has_copy(connection) || (node_group_status(connection->front->node, connection->caller.group, &status) &&
-                                     status.level >= LEVEL_SHARDS);
-}
-
 /* Puts the id into the reader's command. Returns whether it lacks further ids that may still come. */
 static bool take_newest_id(struct connection *connection, uint32_t place, struct span id)
 {
@@ -155,7 +147,8 @@ static void hear_newest_id(const struct ask *ask, const struct answer *answer)
         front_untie(connection);
 }
 
-/* False: there is nothing to wait for. */
+/* Unlike a read of the node's copy, that question can wait for a transaction that holds the stream. False: there is
+ * nothing to wait for. */
 static bool ask_newest_ids(struct connection *connection)
 {
     struct front *front = connection->front;
@@ -190,8 +183,7 @@ void handover_withdraw(struct connection *connection)
     if (slot->meaning == MEANING_WITHDRAWN)
         return;
     slot->meaning = MEANING_WITHDRAWN;
-    bool lacks_ids = slot->op == OP_XREAD && block_client_of(connection)->span_wait == NULL &&
-                     group_tells_ids(connection);
+    bool lacks_ids = slot->op == OP_XREAD && block_client_of(connection)->span_wait == NULL;
     if (!lacks_ids || !ask_newest_ids(connection))
         front_untie(connection);
     connection->front->access.handed_in = true;

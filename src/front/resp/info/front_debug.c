@@ -5,7 +5,7 @@
 #include "base/time.h"
 #include "front/resp/core/front_internal.h"
 
-static const char NO_COPY[] = "ERR this needs a copy of the data, at a node of a cluster that is wholly upgraded";
+static const char NO_COPY[] = "ERR this needs a copy of the data; ask a node that has one";
 
 void front_reply_digest(struct buffer *reply, const uint8_t digest[KV_DIGEST_SIZE])
 {

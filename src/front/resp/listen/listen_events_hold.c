@@ -60,7 +60,7 @@ static void give_up_order(struct front *front, uint32_t giver)
     events_note_late(front, giver);
 }
 
-/* Older builds tell of slices only for caches. */
+/* Below that level, givers tell of slices only for caches. */
 static bool givers_tell_subscribers(const struct front *front)
 {
     struct node_group_status first;

@@ -97,8 +97,7 @@ static bool encode_changes(struct buffer *out, const void *changes)
 
 static bool stores_notes(const struct front_call *call)
 {
-    return node_can(call->front->node)->change_cluster && front_group_has_directory(call) &&
-           known_group_has_level(&call->front->access, 0, LEVEL_TOLERANCE);
+    return node_can(call->front->node)->change_cluster && front_group_has_directory(call);
 }
 
 enum front_outcome front_member_intend(struct front_call *call)

@@ -5,9 +5,9 @@
  * node, and takes it away when it is done. `lockstep doctor` reads the notes in LOCKSTEP STATUS, and a rival command
  * reads them in MEMBER.LIST. They have no effect on the node.
  *
- * From LEVEL_TOLERANCE on, the notes are stored among the goals in `default` (node/node_balance.h), each under the
+ * The notes are stored among the goals in `default` (node/node_balance.h), each under the
  * lowest id that it names. So they outlast restarts, and commands for different nodes do not displace each other's.
- * Below that level, and at a gateway, the front keeps the latest note in memory.
+ * At a gateway the front keeps the latest note in memory.
  *
  *     stored note = u64 number of the cluster, u8 verb, u8 k or 255, u32 each node */
 #ifndef LOCKSTEP_FRONT_MEMBERS_MEMBER_INTENT_H

@@ -2,7 +2,6 @@
 #include "front/resp/core/front_internal.h"
 #include "front/resp/rights/rights_state.h"
 #include "node/capabilities.h"
-#include "contract/level.h"
 
 struct span connection_user(const struct connection *connection)
 {
@@ -12,19 +11,14 @@ struct span connection_user(const struct connection *connection)
 /* A gateway cannot see what a script does, so the members need its client's address to log a flush. */
 static struct span address_carried(const struct front_call *call)
 {
-    struct front *front = call->front;
-    bool carries = !node_can(front->node)->keep_data && call->connection->peer != NULL &&
-                   (known_group_has_level(&front->access, 0, LEVEL_SCRIPT_ADDRESSES) ||
-                    node_birth_level(front->node) >= LEVEL_SCRIPT_ADDRESSES);
+    bool carries = !node_can(call->front->node)->keep_data && call->connection->peer != NULL;
     return span_string(carries ? call->connection->peer : "");
 }
 
-/* They need the name of its user too. Without an address `default` is left out, because it also exists at the levels
- * whose scripts carry no user. */
+/* They need the name of its user too. */
 static bool is_carried(const struct front_call *call, const struct known_user *user)
 {
-    return user->restricted || address_carried(call).size > 0 ||
-           (!node_can(call->front->node)->keep_data && !span_equal(user->name, span_string("default")));
+    return user->restricted || !node_can(call->front->node)->keep_data;
 }
 
 /* A route has all rights, but whoever may load functions can replace its converter. So that may call nothing. */

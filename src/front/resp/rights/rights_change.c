@@ -138,20 +138,10 @@ static enum front_outcome fetched(struct front_call *call)
     return finish(call, &part->kept);
 }
 
-/* The front has checked the rule, so the group is too old for it. Its members must answer as an older build does. */
-static bool refuses_consistency(const struct errand_part *part)
-{
-    return front_glob(span_string("-ERR Error in ACL SETUSER modifier '" USER_CONSISTENCY "*': Syntax error*"),
-                      buffer_span(&part->answer));
-}
-
 static enum front_outcome changed(struct front_call *call)
 {
     struct errand *errand = call->connection->errand;
     struct errand_part *part = &errand->parts[0];
-    if (refuses_consistency(part))
-        return front_refuse(call, "ERR a user's consistency needs level 10, and the cluster is at a lower one; upgrade "
-                                  "all nodes, and let the level rise");
     buffer_clear(&errand->command);
     if (errand_failure(errand) != NULL || rights_look_here(call->front) ||
         !reply_append(&part->kept, buffer_span(&part->answer)) || !rights_question(call->front, &errand->command))

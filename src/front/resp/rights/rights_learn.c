@@ -135,11 +135,11 @@ static bool has_users_to_bring(struct front *front)
 static bool read_answered(struct front *front, struct span answer)
 {
     struct rights *rights = &front->rights;
-    bool below_level = span_equal(answer, span_string("-" KV_ERROR_UNKNOWN "\r\n")), first = !rights->users.confirmed;
+    bool first = !rights->users.confirmed;
     /* The first answer counts whatever its version: what was kept may be of a cluster that this one was restored of. */
-    if (!below_level && !(first ? table_take(front, table_in(answer)) : rights_heard(front, answer)))
+    if (!(first ? table_take(front, table_in(answer)) : rights_heard(front, answer)))
         return false;
-    rights->asking.load_due = !below_level && has_users_to_bring(front);
+    rights->asking.load_due = has_users_to_bring(front);
     if (first && !rights->asking.load_due)
         confirm(front);
     return true;

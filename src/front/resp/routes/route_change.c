@@ -2,7 +2,7 @@
  *
  * The route may run at another node, so this one asks the broker until the route's session has its subscription, or has
  * lost it. Otherwise a ROUTE.SET could take the session of a deleted route, which is about to end, for its own. The
- * rule has changed by then. A broker below LEVEL_FLEETS cannot tell, and is not waited for. */
+ * rule has changed by then. */
 #include "access/broker_link.h"
 #include "base/time.h"
 #include "front/resp/core/front_errand.h"
@@ -89,7 +89,7 @@ static enum front_outcome stored(struct front_call *call)
     struct errand *errand = call->connection->errand;
     struct span answer = buffer_span(&errand->parts[0].answer);
     if (answer.data[0] == '-')
-        return front_refuse_with(call, front_explain_unknown(answer));
+        return front_refuse_with(call, answer);
     if (span_equal(answer, span_string(":0\r\n"))) {
         connection_answer_new(call->connection, answer);
         return FRONT_DONE;

@@ -33,7 +33,7 @@ uint16_t routes_flags(const struct front_call *call)
 {
     const struct node *node = call->front->node;
     bool moves = (call->spec->op == OP_QUEUE_PUT || call->spec->op == OP_ROUTE_APPEND) &&
-                 node_levels(node).agreed >= LEVEL_ROUTE_RESULTS && routes_drain(call->connection) &&
+                 routes_drain(call->connection) &&
                  !node_group_is_overfull(node, front_group_of_key(call->front, call_argument(call, 1)));
     return moves ? KV_FLAG_MOVES : 0;
 }

@@ -15,7 +15,7 @@
  * the first, one transaction deletes it and makes a dead letter of it. That is done under WATCH, so two publishers
  * cannot both do it.
  *
- * A stream from below LEVEL_SHARDS may have an entry that no reply or no command can hold. It is left in the outbox,
+ * A stream in old stored data may have an entry that no reply or no command can hold. It is left in the outbox,
  * and the publisher goes on behind it. Only an entry that is *oversized*, which no route could publish under any topic,
  * is treated so. Hence any publisher knows that it must not delete one for standing before the bookmark. */
 #include "base/hash.h"

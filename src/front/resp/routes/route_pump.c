@@ -36,12 +36,6 @@ static void rest(struct route_runner *runner, int64_t ms)
     runner->rests_until_ns = runner->front->now_ns + ms * NS_PER_MS;
 }
 
-/* Below that level the function's value comes by Redis' rules, and a take cannot name a size. */
-static bool has_level_of_results(const struct route_runner *runner)
-{
-    return node_levels(runner->front->node).agreed >= LEVEL_ROUTE_RESULTS;
-}
-
 /* ---- errors ---- */
 
 /* It says something about the cluster's present state, and nothing about the message. */
@@ -82,7 +76,7 @@ static void take_warily(struct route_runner *runner)
 {
     uint64_t answer = reserve_answer_max(runner->pump.connection), command = runner->front->access.command_bytes_max;
     uint64_t most = answer < command ? answer : command;
-    bool rejects = has_level_of_results(runner) && most > FRAMING_BYTES;
+    bool rejects = most > FRAMING_BYTES;
     ask_for_message(runner, "QUEUE.POLL", rejects ? 3 : 0);
     if (rejects) {
         route_line_number(&runner->pump, "MAXSIZE", most - FRAMING_BYTES);
@@ -93,12 +87,10 @@ static void take_warily(struct route_runner *runner)
 /* Only the first message of a batch may be large, so that a batch never takes much of the node's memory. */
 static void take_batch(struct route_runner *runner)
 {
-    bool names_size = has_level_of_results(runner);
     ask_for_message(runner, "QUEUE.GET", 0);
     for (uint32_t i = 1; i < runner->appetite; i++) {
-        ask_for_message(runner, "QUEUE.POLL", names_size ? 2 : 0);
-        if (names_size)
-            route_line_number(&runner->pump, "MAXSIZE", HELD_BYTES / runner->appetite);
+        ask_for_message(runner, "QUEUE.POLL", 2);
+        route_line_number(&runner->pump, "MAXSIZE", HELD_BYTES / runner->appetite);
     }
 }
 
@@ -260,8 +252,7 @@ static void call(struct route_runner *runner, const struct route_load *load)
 {
     runner->last_value = runner->converted.size;
     route_line_reads_here(&runner->pump, runner->converted.size > 0);
-    route_line_command(&runner->pump, has_level_of_results(runner) ? "ROUTE.CONVERT" : "FCALL_RO",
-                       3 + (load->topic.size > 0));
+    route_line_command(&runner->pump, "ROUTE.CONVERT", 3 + (load->topic.size > 0));
     route_line_word(&runner->pump, runner->route.function);
     route_line_word(&runner->pump, span_string("0"));
     route_line_word(&runner->pump, load->body);

@@ -2,7 +2,7 @@
  *
  * The group `default` stores each setting once. Those that decide what commands do are in its key-value service
  * (service/kv/kv_setting.h), and every other group with keys is kept equal to it. Those that nodes act on, maxmemory
- * and etcd-history, are in one record beside them, from LEVEL_CLUSTER_SETTINGS on.
+ * and etcd-history, are in one record beside them.
  *
  * A node keeps a note of its options. They change a setting only if the node founds the cluster, or if they differ from
  * the note, because then an operator has edited them. The options of a node that joins or has lost its disk are
@@ -11,8 +11,8 @@
  * highest value of any node wins, as it does among founders. A node without a maxmemory lifts the limit only if its
  * data exceeds it. If an upgrade has replaced every node, the options of the new voters fill the record instead.
  *
- * Below LEVEL_CLUSTER_SETTINGS there is no record, and each node goes by its own maxmemory and etcd-history. If they
- * are ignored, the node refuses writes at its maxmemory, but evicts and compacts nothing.
+ * Until a node has read the record for the first time, it evicts and compacts nothing, and refuses writes at its own
+ * maxmemory unless that is ignored.
  *
  *     settings_note.c     the note, and what a start makes of it
  *     settings_record.c   the record, and the values that are in force at this node

@@ -88,9 +88,8 @@ static bool choose_due(struct front *front, struct shared_settings *out)
     const struct own_option *options = settings_of(front)->cluster_settings->options;
     bool any = false;
     for (uint32_t i = 0; i < KV_SETTING_COUNT; i++) {
-        uint32_t level = i < KV_SETTING_REDIS_8_FIRST ? LEVEL_TYPES : LEVEL_REDIS_8;
         out->values[i] = options[i].value;
-        any |= out->chosen[i] = options[i].state == OWN_DUE && known_group_has_level(&front->access, 0, level);
+        any |= out->chosen[i] = options[i].state == OWN_DUE;
     }
     return any && !node_only_copies(front->node) && node_request_room(front->node, 0, false);
 }
@@ -109,8 +108,6 @@ static void ask_former(struct front *front)
 static bool encode_for_default(struct front *front, const struct shared_settings *values, struct buffer *out)
 {
     buffer_clear(out);
-    if (!known_group_has_level(&front->access, 0, LEVEL_SHARDS))
-        return front_settings_encode(values, out);
     buffer_clear(&front->text);
     return front_settings_encode(values, &front->text) && all_shards_wrap(buffer_span(&front->text), false, NULL, out);
 }
@@ -119,10 +116,8 @@ static bool encode_for_default(struct front *front, const struct shared_settings
 static void tell_hosted(struct front *front, const struct shared_settings *values)
 {
     uint32_t groups[FRONT_GROUPS_MAX], count = front_key_groups(front, groups);
-    uint32_t level = front_settings_need_redis_8(values) ? LEVEL_REDIS_8 : LEVEL_TYPES;
     for (uint32_t i = 1; i < count; i++)
-        if (known_group_has_level(&front->access, groups[i], level))
-            configure(front, groups[i], values);
+        configure(front, groups[i], values);
 }
 
 void settings_groups_tell(struct front *front)

@@ -40,7 +40,8 @@ struct cluster_settings {
     /* The note has these. */
     struct own_option options[OWN_OPTION_COUNT];
     bool arrives;    /* it is not known yet whether the node is a founder */
-    bool has_record; /* the cluster has the level for it */
+    bool has_record; /* it has been read, in this start or an earlier one */
+    bool is_older;   /* the note is from a time at which the cluster had no record, so that is yet to be filled */
     struct settings_record record;
     uint32_t kept_crc; /* of the note that the host has */
 
@@ -49,7 +50,7 @@ struct cluster_settings {
     bool has_news;            /* the next turn looks at once */
     int64_t look_ns, read_ns; /* the next look, and a gateway's next read */
     uint32_t compares_from;   /* the first option of which the log has yet to be told whether it differs */
-    int64_t offers_end_ns;    /* after the level has risen, the nodes have until then to fill the record */
+    int64_t offers_end_ns;    /* after an upgrade, the nodes have until then to fill the record */
     bool is_unclaimed;        /* so far none of them has */
 
     bool has_own_maxmemory, raise_is_due; /* both from CONFIG SET */

@@ -1,4 +1,7 @@
 /* What the options of three whole nodes do to the settings of their cluster. */
+#include <inttypes.h>
+
+#include "base/crc32c.h"
 #include "contract/level.h"
 #include "front/resp/groups/groups_nodes_test.h"
 #include "front/resp/settings/cluster_settings.h"
@@ -204,19 +207,17 @@ static void an_upgrade_keeps_the_stored_settings_and_takes_the_highest_maxmemory
 {
     (void)state;
     found_with_seeds();
-    set_level(LEVEL_CLUSTER_SETTINGS - 1);
     struct connection *client = connect_to(1);
     ask(client, "CONFIG SET maxmemory-policy allkeys-random;SET a 1", "+OK +OK");
     memset(hosts, 0, sizeof hosts);
-    restart(1, .policy = "allkeys-lru", .maxmemory = 1000000, .past = PAST_UNKNOWN);
-    restart(2, .maxmemory = 2000000, .history = 50, .past = PAST_UNKNOWN);
-    join(3, .policy = "allkeys-lfu", .maxmemory = 1, .history = 2);
+    begin(1, (struct given){.policy = "allkeys-lru", .maxmemory = 1000000, .past = PAST_UNKNOWN});
+    begin(2, (struct given){.maxmemory = 2000000, .history = 50, .past = PAST_UNKNOWN});
+    hosts[3].has_joined = true;
+    begin(3, (struct given){.policy = "allkeys-lfu", .maxmemory = 1, .history = 2});
     assert_int_equal(fronts[1]->options.memory_bytes_max, 1000000);
-    assert_int_equal(*cluster_settings_etcd_history(fronts[2]), 50);
     assert_int_equal(*cluster_settings_etcd_history(fronts[3]), 0);
     assert_int_equal(hosts[3].limit, 0);
 
-    let_peers_speak(LEVEL_NEWEST);
     pass(3000);
     all_have("allkeys-random", 2000000);
     assert_int_equal(*cluster_settings_etcd_history(fronts[3]), 50);
@@ -228,14 +229,12 @@ static void an_upgrade_sets_no_limit_below_the_data_of_a_node_that_had_none(void
 {
     (void)state;
     found_with_seeds();
-    set_level(LEVEL_CLUSTER_SETTINGS - 1);
     struct connection *client = connect_to(1);
     ask(client, "SETRANGE a 50000 x", ":*");
     memset(hosts, 0, sizeof hosts);
     restart(1, .past = PAST_UNKNOWN);
     restart(2, .past = PAST_UNKNOWN);
     restart(3, .maxmemory = 2000, .past = PAST_UNKNOWN);
-    let_peers_speak(LEVEL_NEWEST);
     pass(9000);
     all_have("noeviction", 0);
     has_logged(3, "node 3 has the option maxmemory 2000, but the cluster keeps its 0");
@@ -243,21 +242,25 @@ static void an_upgrade_sets_no_limit_below_the_data_of_a_node_that_had_none(void
     all_have("noeviction", 3000);
 }
 
-static void begin_below_level(void)
+/* Starts a node that had joined its cluster before that had a record of settings. */
+static void upgrade_joined(uint32_t id, uint64_t maxmemory)
 {
-    found_with_seeds();
-    set_level(LEVEL_CLUSTER_SETTINGS - 1);
-    memset(hosts, 0, sizeof hosts);
+    char lines[128];
+    int size = snprintf(lines, sizeof lines, "options\nmaxmemory 1 %" PRIu64 " 1\netcd-history 1 50 1\n", maxmemory);
+    struct host *host = &hosts[id];
+    host->note_size = (size_t)snprintf(host->note, sizeof host->note, "%08" PRIx32 "\n%s",
+                                       crc32c(0, lines, (size_t)size), lines);
+    restart(id, .maxmemory = maxmemory, .history = 50);
 }
 
-static void an_upgrade_that_replaces_every_node_keeps_their_options(void **state)
+static void an_upgrade_keeps_the_options_if_all_nodes_have_joined(void **state)
 {
     (void)state;
-    begin_below_level();
-    join(1, .maxmemory = 1000000, .history = 50);
-    join(2, .maxmemory = 2000000, .history = 50);
-    join(3, .maxmemory = 1000000, .history = 50);
-    let_peers_speak(LEVEL_NEWEST);
+    found_with_seeds();
+    memset(hosts, 0, sizeof hosts);
+    upgrade_joined(1, 1000000);
+    upgrade_joined(2, 2000000);
+    upgrade_joined(3, 1000000);
     pass(12000);
     all_have("noeviction", 2000000);
     assert_int_equal(*cluster_settings_etcd_history(fronts[3]), 50);
@@ -266,14 +269,25 @@ static void an_upgrade_that_replaces_every_node_keeps_their_options(void **state
 static void an_upgrade_takes_no_limit_from_nodes_that_joined_a_node_without_one(void **state)
 {
     (void)state;
-    begin_below_level();
+    found_with_seeds();
+    memset(hosts, 0, sizeof hosts);
     restart(1, .past = PAST_UNKNOWN);
-    join(2, .maxmemory = 1000000, .history = 50);
-    join(3, .maxmemory = 1000000, .history = 50);
-    let_peers_speak(LEVEL_NEWEST);
+    upgrade_joined(2, 1000000);
+    upgrade_joined(3, 1000000);
     pass(12000);
     all_have("noeviction", 0);
     assert_int_equal(*cluster_settings_etcd_history(fronts[3]), USUAL_HISTORY);
+}
+
+static void a_node_that_joins_and_restarts_before_it_has_read_the_record_changes_nothing(void **state)
+{
+    (void)state;
+    found_with(0);
+    hosts[3] = (struct host){.has_joined = true};
+    begin(3, (struct given){.maxmemory = 1000000});
+    restart(3, .maxmemory = 1000000);
+    pass(12000);
+    all_have("noeviction", 0);
 }
 
 static void a_damaged_note_changes_nothing(void **state)
@@ -383,7 +397,8 @@ int main(void)
         TEST(an_old_note_evicts_nothing),
         TEST(an_upgrade_keeps_the_stored_settings_and_takes_the_highest_maxmemory),
         TEST(an_upgrade_sets_no_limit_below_the_data_of_a_node_that_had_none),
-        TEST(an_upgrade_that_replaces_every_node_keeps_their_options),
+        TEST(an_upgrade_keeps_the_options_if_all_nodes_have_joined),
+        TEST(a_node_that_joins_and_restarts_before_it_has_read_the_record_changes_nothing),
         TEST(an_upgrade_takes_no_limit_from_nodes_that_joined_a_node_without_one),
         TEST(a_policy_evicts_without_maxmemory),
         TEST(a_policy_from_before_an_upgrade_does_so_once_it_is_set_again),

@@ -5,6 +5,7 @@
  *
  *     arrives
  *     record VERSION NODE VALUE...    the last that the node has seen
+ *     unread                          it has seen none yet. A note with neither line is older than the record
  *     NAME GIVEN VALUE STATE          an option, unless it is neither given nor has a state */
 #include <inttypes.h>
 #include <stdio.h>
@@ -59,6 +60,8 @@ void settings_note_keep(struct front *front)
         size += (size_t)snprintf(
             text + size, sizeof text - size, "record %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64 "\n",
             record->version, record->node, record->values[0], record->values[1], record->values[2]);
+    else if (!settings->is_older)
+        size += (size_t)snprintf(text + size, sizeof text - size, "unread\n");
     for (uint32_t place = 0; place < OWN_OPTION_COUNT; place++) {
         const struct own_option *option = &settings->options[place];
         if (option->given || option->state != OWN_SETTLED)
@@ -87,6 +90,7 @@ static void read_line(struct cluster_settings *settings, struct span line)
     for (uint32_t i = 0; i < LINE_NUMBERS_MAX && line.size > 0; i++)
         (void)number_parse_i64(take_until(&line, ' '), &numbers[i]);
     settings->arrives |= front_same(word, "arrives");
+    settings->is_older &= !front_same(word, "arrives") && !front_same(word, "unread") && !front_same(word, "record");
     if (front_same(word, "record")) {
         settings->has_record = true;
         settings->record = (struct settings_record){numbers[0], numbers[1], {numbers[2], numbers[3], numbers[4]}};
@@ -100,6 +104,7 @@ static void read_note(struct cluster_settings *settings, struct span note)
 {
     char head[HEAD_SIZE + 1];
     settings->kept_crc = print_head(note, head);
+    settings->is_older = true;
     for (struct span rest = span_from(note, HEAD_SIZE); rest.size > 0;)
         read_line(settings, take_until(&rest, '\n'));
 }

@@ -69,7 +69,7 @@ static bool exceeds(const struct front *front, uint64_t limit)
     return limit != 0 && node_data_bytes(front->node) > limit + limit / 8 + node_maxmemory(front->node).uncounted;
 }
 
-/* A node that has had no limit must not lose its keys to that of a smaller node when the level rises. */
+/* A node that has had no limit must not lose its keys to that of a smaller node at an upgrade. */
 static bool lifts_limit(const struct front *front, const struct settings_record *record)
 {
     const struct own_option *option = &settings_of(front)->cluster_settings->options[OWN_MAXMEMORY];
@@ -105,16 +105,16 @@ static struct settings_record record_wanted(const struct front *front)
     return wanted;
 }
 
-/* Without a record. */
+/* While the record has not been read. */
 static int64_t own_value(const struct cluster_settings *settings, uint32_t place)
 {
     const struct own_option *option = &settings->options[place];
     return option->given ? option->value : usual_value(settings, place);
 }
 
-static bool may_bind_others(const struct cluster_settings *settings, uint32_t place)
+static bool knows_limit(const struct cluster_settings *settings)
 {
-    return !settings->arrives && (settings->has_record || settings->options[place].state != OWN_IGNORED);
+    return !settings->arrives && (settings->has_record || settings->options[OWN_MAXMEMORY].state != OWN_IGNORED);
 }
 
 void settings_record_apply(struct front *front)
@@ -124,14 +124,14 @@ void settings_record_apply(struct front *front)
         .values = {own_value(settings, OWN_MAXMEMORY), own_value(settings, OWN_ETCD_HISTORY), RECORD_ABSENT}};
     if (settings->has_record)
         record = record_wanted(front);
-    bool compacts = settings->confirmed && may_bind_others(settings, OWN_ETCD_HISTORY);
+    bool compacts = settings->confirmed && !settings->arrives;
     settings->etcd_history = compacts ? value_in(settings, &record, OWN_ETCD_HISTORY) : 0;
     if (!node_can(front->node)->keep_data)
         return;
-    int64_t limit = may_bind_others(settings, OWN_MAXMEMORY) ? value_in(settings, &record, OWN_MAXMEMORY) : 0;
+    int64_t limit = knows_limit(settings) ? value_in(settings, &record, OWN_MAXMEMORY) : 0;
     settings->host.limit(settings->host.context, (uint64_t)limit);
-    /* A node that has just joined knows neither the record nor whether there is one. */
-    bool waits = !settings->confirmed && !may_bind_others(settings, OWN_MAXMEMORY);
+    /* A node that has just joined does not know the record yet. */
+    bool waits = !settings->confirmed && !knows_limit(settings);
     if (!settings->has_own_maxmemory)
         front->options.memory_bytes_max = waits ? 0 : (uint64_t)maxmemory_in(settings, &record);
 }
@@ -139,8 +139,7 @@ void settings_record_apply(struct front *front)
 bool cluster_settings_allow_eviction(const struct front *front)
 {
     const struct cluster_settings *settings = settings_of(front)->cluster_settings;
-    return settings == NULL || settings->has_own_maxmemory ||
-           (settings->confirmed && may_bind_others(settings, OWN_MAXMEMORY));
+    return settings == NULL || settings->has_own_maxmemory || (settings->confirmed && !settings->arrives);
 }
 
 const int64_t *cluster_settings_etcd_history(const struct front *front)
@@ -190,11 +189,11 @@ static bool record_heard(struct front *front, struct span answer)
     if (answer.size == 0 || answer.data[0] != '$')
         return false;
     struct settings_record heard = record_load(resp_content(answer));
-    if (settings->confirmed && settings->has_record && heard.version <= settings->record.version)
+    if (settings->confirmed && heard.version <= settings->record.version)
         return true;
     if (settings->has_record)
         log_changes(front, &settings->record, &heard);
-    else if (settings->confirmed || settings->options[OWN_MAXMEMORY].state == OWN_OFFERED)
+    else if (settings->is_older || settings->options[OWN_MAXMEMORY].state == OWN_OFFERED)
         await_offers(front);
     settings->record = heard;
     settings->has_record = true;
@@ -206,14 +205,8 @@ static void read_answered(const struct ask *ask, const struct answer *answer)
     struct front *front = ask->context;
     struct cluster_settings *settings = settings_of(front)->cluster_settings;
     settings->reads = false;
-    if (answer->kind != ANSWER_VALUE)
+    if (answer->kind != ANSWER_VALUE || !record_heard(front, answer->bytes))
         return;
-    bool below_level = span_equal(answer->bytes, span_string("-" KV_ERROR_UNKNOWN "\r\n"));
-    if (!below_level && !record_heard(front, answer->bytes))
-        return;
-    if (!below_level && !node_can(front->node)->see_levels)
-        known_group_note_level(&front->access, 0, LEVEL_CLUSTER_SETTINGS);
-    settings->has_record &= settings->confirmed || !below_level;
     settings->confirmed = settings->has_news = true;
     front_wake(front, FRONT_PART_settings);
     settings->wants_read = false;
@@ -272,16 +265,6 @@ static void settle(struct front *front, struct own_option *option, int64_t store
         option->state = OWN_SETTLED;
 }
 
-/* Each node has its own values until the level rises, and then none of them is the latest. */
-static void turn_edits_into_offers(struct cluster_settings *settings)
-{
-    for (uint32_t place = OWN_MAXMEMORY; place <= OWN_ETCD_HISTORY; place++)
-        if (settings->options[place].state == OWN_DUE)
-            settings->options[place].state = settings->options[place].given ? OWN_OFFERED : OWN_SETTLED;
-    if (!settings->options[OWN_MAXMEMORY].given)
-        settings->options[OWN_MAXMEMORY].state = OWN_OFFERED;
-}
-
 static bool is_ignored(const struct own_option *option)
 {
     return option->given && option->state == OWN_IGNORED;
@@ -320,9 +303,7 @@ void settings_record_look(struct front *front)
     buffer_clear(&front->value);
     if (access_read_here(&front->access, 0, OP_SETTINGS_RECORD, NULL, &front->value))
         (void)record_heard(front, buffer_span(&front->value));
-    if (!settings->has_record)
-        turn_edits_into_offers(settings);
-    if (!settings->has_record || settings->replaces)
+    if (settings->replaces)
         return;
     offer_if_unclaimed(front);
     struct settings_record wanted = record_wanted(front);

@@ -57,7 +57,7 @@ static bool cluster_value(const struct cluster_settings *settings, uint32_t plac
 {
     if (place >= KV_SETTING_COUNT) {
         *out = settings_record_value(settings, place);
-        return settings->has_record;
+        return true;
     }
     *out = settings->known.values[place];
     return settings->known.chosen[place];
@@ -72,22 +72,13 @@ static bool has_users_of_its_own(const struct front *front)
 static void log_difference(struct front *front, uint32_t place)
 {
     const struct own_option *option = &settings_of(front)->cluster_settings->options[place];
-    uint32_t id = node_id(front->node);
-    const char *name = own_option_name(place);
-    struct setting_text own = setting_text(front, place, option->value);
     int64_t value;
-    if (!cluster_value(settings_of(front)->cluster_settings, place, &value)) {
-        if (option->state == OWN_IGNORED && place >= KV_SETTING_COUNT)
-            settings_log(front, false,
-                         "node %u has not founded its cluster, so its %s %s removes no data. It takes the cluster's "
-                         "value when that has level %d",
-                         id, name, own.text, LEVEL_CLUSTER_SETTINGS);
-    } else if (value != option->value) {
+    if (cluster_value(settings_of(front)->cluster_settings, place, &value) && value != option->value)
         settings_log(front, option->state == OWN_IGNORED,
                      "node %u has the option %s %s, but the cluster keeps its %s. Options change it only when a member "
                      "founds the cluster, or is restarted with a new value",
-                     id, name, own.text, setting_text(front, place, value).text);
-    }
+                     node_id(front->node), own_option_name(place), setting_text(front, place, option->value).text,
+                     setting_text(front, place, value).text);
 }
 
 static void compare_options(struct front *front)
@@ -139,17 +130,14 @@ void cluster_settings_print_status(struct front *front, struct buffer *out)
 
 /* ---- turns ---- */
 
-/* Below the level of the record, a replica keeps the values that it has for itself. */
 static void ignore_options_of_replica(struct front *front)
 {
     struct cluster_settings *settings = settings_of(front)->cluster_settings;
     if (!node_is_replica(front->node, node_id(front->node)))
         return;
-    for (uint32_t place = 0; place < OWN_OPTION_COUNT; place++) {
-        bool is_own = !settings->has_record && (place == OWN_MAXMEMORY || place == OWN_ETCD_HISTORY);
-        if (own_is_pending(&settings->options[place]) && !is_own)
+    for (uint32_t place = 0; place < OWN_OPTION_COUNT; place++)
+        if (own_is_pending(&settings->options[place]))
             settings->options[place].state = OWN_IGNORED;
-    }
 }
 
 bool cluster_settings_allow_users(struct front *front)

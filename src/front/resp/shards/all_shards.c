@@ -1,9 +1,7 @@
 /* An errand to all shards (all_shards.h). */
 #include "front/resp/shards/all_shards.h"
 
-#include "access/known_group.h"
 #include "base/time.h"
-#include "contract/level.h"
 #include "front/resp/cluster/cluster.h"
 #include "front/resp/core/front_rules.h"
 #include "front/resp/core/front_text.h"
@@ -47,12 +45,6 @@ bool all_shards_address(struct connection *connection, struct shard_area area)
     connection->errand->scope.area = area;
     connection->errand->sharded = front_has_shards(connection->front);
     return errand_address(connection, groups, choose(connection, false, area, groups));
-}
-
-bool shards_take_scopes(struct front *front)
-{
-    return node_directory(front->node)->latest_transfer != 0 || node_birth_level(front->node) >= LEVEL_TRANSFERS ||
-           known_group_has_level(&front->access, 0, LEVEL_TRANSFERS);
 }
 
 static bool may_own_slots(const struct front *front, uint32_t number)

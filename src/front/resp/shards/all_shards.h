@@ -36,11 +36,9 @@ enum front_outcome all_shards_try_library(struct front_call *call, front_control
 /* Like all_shards_ask, for the SCAN in errand.command. `then` finds the joined reply in front.value. An error is
  * answered without it. */
 enum front_outcome all_shards_scan(struct front_call *call, front_control *then);
-/* Turns an errand to the shards that have keys in those slots. Its reads cover at least the keys of those slots, and no
- * others if the shards take scopes. False: no memory. */
+/* Turns an errand to the shards that have keys in those slots. Its reads cover exactly the keys of those slots.
+ * False: no memory. */
 bool all_shards_address(struct connection *connection, struct shard_area area);
-/* Does this node know that all nodes understand a scope (service/kv/shard/kv_scope.h)? */
-bool shards_take_scopes(struct front *front);
 
 /* Makes `out` the command that asks a shard to execute `inner` and to say which keys it has. `scope` may be NULL.
  * False: no memory. */

@@ -168,11 +168,7 @@ static bool may_change(struct shard_request *request)
     if (!group_can(first.spec)->serve_outsiders)
         return shard_refuse(request, "ERR shards need Raft or Paxos, and this cluster agrees by %s",
                             first.spec->protocol->name);
-    return first.level >= LEVEL_SHARDS ||
-           shard_refuse(request,
-                        "ERR shards need level %d, and the cluster is at level %u; upgrade all nodes, and run "
-                        "`lockstep level raise` if one of them holds the level back",
-                        LEVEL_SHARDS, first.level);
+    return true;
 }
 
 static bool make_goals(struct shard_request *request)

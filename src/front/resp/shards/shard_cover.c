@@ -13,7 +13,7 @@ enum slot_need { SLOT_UNWANTED, SLOT_WANTED, SLOT_COVERED };
 /* The work on the ordinary keys, or on those of one prefix. */
 struct covering {
     struct connection *connection;
-    bool has_scopes, about_keys;
+    bool about_keys;
     struct span prefix;
     uint8_t slots[SLOT_COUNT]; /* enum slot_need */
     uint32_t missing;          /* slots, of all prefixes so far */
@@ -35,9 +35,9 @@ bool shard_cover_wrap(const struct connection *connection, struct errand_part *p
 {
     const struct errand *errand = connection->errand;
     const struct shard_scope scope = {area, errand->scope.end_position};
-    bool is_scoped = is_about_keys(errand) && shards_take_scopes(connection->front);
     part->is_wrapped = true;
-    return all_shards_wrap(buffer_span(&errand->command), errand->read, is_scoped ? &scope : NULL, &part->command);
+    return all_shards_wrap(buffer_span(&errand->command), errand->read, is_about_keys(errand) ? &scope : NULL,
+                           &part->command);
 }
 
 /* ---- what the answers cover ---- */
@@ -60,12 +60,10 @@ static bool has_slot(const struct covering *covering, struct shard_area area, en
     return memchr(covering->slots + area.first_slot, (int)need, area.end_slot - area.first_slot) != NULL;
 }
 
-/* Without scopes, a shard cannot be asked for less than it has. */
 static bool has_too_much(const struct covering *covering, struct shard_area area)
 {
     return covering->about_keys && !front_rule_is_off(covering->connection->front, SHARD_OVERLAP_KEPT) &&
-           (has_slot(covering, area, SLOT_COVERED) ||
-            (covering->has_scopes && has_slot(covering, area, SLOT_UNWANTED)));
+           (has_slot(covering, area, SLOT_COVERED) || has_slot(covering, area, SLOT_UNWANTED));
 }
 
 static void take_answers(struct covering *covering)
@@ -109,7 +107,7 @@ static void ask(struct covering *covering, uint32_t group, struct shard_area gap
 {
     struct connection *connection = covering->connection;
     bool is_again = has_asked(connection->errand, group);
-    if ((is_again && !covering->has_scopes) || !node_reach_group(connection->front->node, group))
+    if (!node_reach_group(connection->front->node, group))
         return;
     bool probes = is_again && !covering->about_keys && !tx_is_over_database(op_of(connection->errand));
     struct errand_part *part = errand_add_part(connection, group);
@@ -206,9 +204,7 @@ static void tidy(struct connection *connection, bool about_keys)
 
 enum cover shard_cover(struct connection *connection)
 {
-    struct covering covering = {.connection = connection,
-                                .has_scopes = shards_take_scopes(connection->front),
-                                .about_keys = is_about_keys(connection->errand)};
+    struct covering covering = {.connection = connection, .about_keys = is_about_keys(connection->errand)};
     tidy(connection, covering.about_keys);
     set_slots(&covering, connection->errand->scope.area, SLOT_WANTED);
     cluster_clear_others_slots(connection, covering.slots);

@@ -76,7 +76,7 @@ static enum front_outcome cut_back(struct front_call *call)
 {
     struct errand *errand = call->connection->errand;
     uint64_t least = 0, cursor;
-    bool has_scopes = errand->sharded && shards_take_scopes(call->front), is_uneven = false;
+    bool is_uneven = false;
     if (errand_failure(errand) != NULL)
         return front_refuse_with(call, buffer_span(&errand_failure(errand)->answer));
     for (uint32_t i = 0; i < errand->count; i++) {
@@ -89,9 +89,9 @@ static enum front_outcome cut_back(struct front_call *call)
     if (!is_uneven)
         return finish(call);
     for (struct errand_part *part = errand->parts; part < errand->parts + errand->count; part++)
-        if (!(has_scopes && part->is_wrapped) && !ask_from_end(errand, part))
+        if (!(errand->sharded && part->is_wrapped) && !ask_from_end(errand, part))
             return front_refuse(call, "OOM no memory left to hold the request");
-    return has_scopes ? all_shards_ask(call, true, finish) : errand_ask(call, true, finish);
+    return errand->sharded ? all_shards_ask(call, true, finish) : errand_ask(call, true, finish);
 }
 
 enum front_outcome all_shards_scan(struct front_call *call, front_control *then)

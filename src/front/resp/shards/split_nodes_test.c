@@ -584,7 +584,6 @@ static void a_scan_does_not_end_early_at_a_node_that_lacks_the_newest_shard(void
     bench->lose = NULL;
     pass(3000);
     hears(late, "\\*2 $1 0 \\*1 $1 a");
-    ask(late, "CLUSTERSCAN 2.5-{0}-77", "\\*2 $1 0 \\*1 $1 a"); /* from a node of level 10 */
 }
 
 static void slot_stats_count_the_keys_of_every_shard(void **state)

@@ -91,8 +91,6 @@ static const char *cluster_refusal(const struct front *front)
     if (!protocol_can(first.spec->protocol)->trust_one_node)
         return "ERR a topic masks crashes only, and this cluster is to mask nodes that lie; PUBLISH without a topic "
                "goes through its log";
-    if (node_levels(front->node).agreed < LEVEL_TOPICS)
-        return "ERR topics need all nodes of the cluster upgraded and connected, and its level raised to 5";
     return node_view_now(front->node, 0, &view) ? NULL : "ERR topics are for clusters of at most 16 nodes";
 }
 

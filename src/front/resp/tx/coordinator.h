@@ -198,10 +198,6 @@ void coordinator_list(struct coordinator *coordinator);
 /* tx_move.c */
 /* Submits the next move, all moves that prepare, or the next round of reads. */
 void coordinator_submit(struct coordinator *coordinator);
-/* Each group raises its level by itself, so after an upgrade one with a prefix may lag behind the shards. Does the move
- * need such a group to have their level? */
-bool coordinator_needs_level(const struct coordinator *coordinator, const struct move *move);
-#define COORDINATOR_ERROR_LEVEL "TRYAGAIN a group of the transaction has not reached level 10 yet; nothing was executed"
 
 /* tx_hear.c */
 /* Takes the answer to the present move. */

@@ -1,5 +1,4 @@
 /* Transactions and waiting commands with large answers, at three whole nodes. */
-#include "contract/level.h"
 #include "front/resp/groups/groups_nodes_test.h"
 
 enum { LARGE = 100000 }; /* more than SERVICE_ANSWER_KEPT_MAX */
@@ -32,28 +31,6 @@ static void a_guests_transaction_that_waits_for_a_large_value_commits_everywhere
     ask(holder, "TX.ABORT", "+OK");
     ask(holder, "GET a:n;GET b:n", "$1 1 $1 1");
     hears_large(guest);
-}
-
-/* Below LEVEL_BOUNDS a step is executed although its node has no memory for the answer. */
-static void a_transaction_whose_answer_is_dropped_takes_effect_whole_or_not_at_all(void **state)
-{
-    (void)state;
-    found();
-    let_peers_speak(LEVEL_TRANSACTIONS);
-    for (uint32_t id = 1; id <= NODES; id++)
-        node_at(id)->identity.birth_level = LEVEL_TRANSACTIONS;
-    struct connection *client = connect_to(1);
-    ask(client, "GROUP.CREATE a PROTOCOL raft PREFIX a:", "+OK");
-    ask(client, "GROUP.CREATE b PROTOCOL raft PREFIX b:", "+OK");
-    pass(3000);
-    ask(client, "SETRANGE a:large 100000 x", ":100001");
-    ask(client, "SETRANGE b:large 100000 x", ":100001");
-    node_at(1)->answer_bytes_max = LARGE / 2;
-    ask(client, "MULTI;INCR b:n;INCR a:n;GET a:large;EXEC", "* -INDETERMINATE the transaction was executed*");
-    pass(1000);
-    ask(client, "GET a:n;GET b:n", "$1 1 $1 1");
-    ask(client, "MULTI;INCR b:n;INCR a:n;GET b:large;EXEC", "* -ERR nothing was executed*");
-    ask(client, "GET a:n;GET b:n", "$1 1 $1 1");
 }
 
 /* Together the answers are larger than all that may wait for a guest that takes nothing. */
@@ -158,7 +135,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_guest_that_waits_gets_a_large_element, tear_down),
         cmocka_unit_test_teardown(a_guests_transaction_that_waits_for_a_large_value_commits_everywhere, tear_down),
-        cmocka_unit_test_teardown(a_transaction_whose_answer_is_dropped_takes_effect_whole_or_not_at_all, tear_down),
         cmocka_unit_test_teardown(a_guests_clients_get_large_answers_at_the_same_time, tear_down),
         cmocka_unit_test_teardown(a_waiter_gets_whatever_is_within_its_limit, tear_down),
         cmocka_unit_test_teardown(an_element_over_the_limit_stays, tear_down),

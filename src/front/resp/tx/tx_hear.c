@@ -139,9 +139,6 @@ static bool hear_of_token(struct coordinator *coordinator, const struct move *mo
     } else if (tx_text_begins(value, "$")) {
         coordinator->index = answer->index;
         once_answer_from(coordinator, resp_content(value), &reply);
-    } else if (tx_text_begins(value, "-" KV_ERROR_UNKNOWN)) {
-        (void)reply_error(&reply, "CROSSGROUP ONCE over several groups needs level 7, which a group takes when all its "
-                                  "members are upgraded and connected; nothing was executed");
     } else if (move->flags != MOVE_LOOK) {
         return false;
     } else if (tx_text_begins(value, "-TOKENUSED")) {
@@ -255,7 +252,7 @@ static void lose_values(struct coordinator *coordinator, const struct move *move
 void coordinator_hear(struct coordinator *coordinator, const struct answer *answer)
 {
     const struct move *move = &coordinator->moves[coordinator->move];
-    struct span value = front_explain_unknown(answer->bytes);
+    struct span value = answer->bytes;
     const char *error = NULL;
     if (answer->kind == ANSWER_VALUE && await_is_deferred(value)) {
         if (tx_script_strays(value))
@@ -291,14 +288,6 @@ void coordinator_hear(struct coordinator *coordinator, const struct answer *answ
         coordinator_lose_answer(coordinator, move);
     } else if (service_left_unbuilt(value)) {
         lose_values(coordinator, move);
-    } else if (tx_text_begins(value, "-" TX_ERROR_MALFORMED) && coordinator_needs_level(coordinator, move)) {
-        /* This is a gateway, or the step was waiting for a remote group's level when this node got a copy, which took
-         * it at once. */
-        coordinator_fail(coordinator, span_string(COORDINATOR_ERROR_LEVEL));
-    } else if (tx_text_begins(value, "-" TX_ERROR_MALFORMED) && coordinator->lessons.drive.drives) {
-        coordinator_fail(
-            coordinator,
-            span_string("TRYAGAIN a group of the script has not reached level 11 yet; nothing was executed"));
     } else if (value.data[0] == '-') {
         coordinator_fail(coordinator, span_of(value.data + 1, value.size - 3));
     } else if (value.data[0] != '*') {

@@ -46,11 +46,11 @@ static bool may_use_undeclared_keys(const struct command *command)
     return false;
 }
 
-/* A group with a prefix has a hash key and a level of its own. */
+/* A group with a prefix has a hash key of its own. */
 bool loans_suit(struct coordinator *coordinator, struct span commands)
 {
     struct front *front = coordinator->front;
-    if (!shards_hide_groups(front) || !shards_take_scopes(front))
+    if (!shards_hide_groups(front))
         return false;
     for (struct command command; next_command(&commands, &command);) {
         struct command_keys keys = keys_of(&command);

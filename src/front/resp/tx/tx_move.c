@@ -1,12 +1,10 @@
 /* Making moves: encoding steps, and submitting them to their groups (coordinator.h). */
 #include "access/known_group.h"
 #include "base/time.h"
-#include "contract/level.h"
 #include "front/resp/memory/front_memory.h"
 #include "front/resp/core/front_rules.h"
 #include "front/resp/shards/shards_rules.h"
 #include "front/resp/tx/coordinator.h"
-#include "node/capabilities.h"
 #include "node/node_shards.h"
 #include "service/directory/directory_shards.h"
 
@@ -100,22 +98,6 @@ static const char *hand_in_move(struct coordinator *coordinator, uint32_t group,
     return ask_once(&coordinator->front->access, &ask, &coordinator->patience);
 }
 
-bool coordinator_needs_level(const struct coordinator *coordinator, const struct move *move)
-{
-    const struct directory *directory = node_directory(coordinator->front->node);
-    const struct directory_group *group = directory_find_number(directory, coordinator->parties[move->party].group);
-    uint32_t of_shards = TX_MAY_KEEP | TX_KEEPS | TX_EXCLUSIVE | TX_GUARDED | TX_MAY_WANT;
-    return directory_is_sharded(directory) && group != NULL && !directory_is_shard(group) &&
-           (head_of(coordinator, move).flags & of_shards) != 0;
-}
-
-/* A gateway does not see levels, so it sends the step. With shards all nodes know its flags, and so all members of a
- * group that lags refuse it alike (coordinator_hear). */
-static bool is_known_to_lag(struct access *access, uint32_t group)
-{
-    return node_can(access->node)->see_levels && !known_group_has_level(access, group, LEVEL_SHARDS);
-}
-
 static void make_move(struct coordinator *coordinator)
 {
     struct front *front = coordinator->front;
@@ -124,8 +106,6 @@ static void make_move(struct coordinator *coordinator)
     struct buffer step = {.heap = front->heap};
     const char *error = !node_reach_group(front->node, group)
                             ? "TRYAGAIN a group of the transaction is no longer on this node; nothing was executed"
-                        : coordinator_needs_level(coordinator, move) && is_known_to_lag(&front->access, group)
-                            ? COORDINATOR_ERROR_LEVEL
                         : !encode(coordinator, move, &step) ? "OOM no memory left to hold the request"
                                                             : hand_in_move(coordinator, group, &step);
     buffer_free(&step);

@@ -107,8 +107,7 @@ void once_answer_from(const struct coordinator *coordinator, struct span record,
 
 enum { FIRST_TOKEN = 2 };
 
-/* How many of the tokens have a record in this node's copy of the group. A gateway has no copy. Below level 7 the
- * answer is an error, which counts as a record, since no token can be in another group then. */
+/* How many of the tokens have a record in this node's copy of the group. A gateway has no copy. */
 static uint32_t count_recorded(const struct front_call *call, uint32_t group)
 {
     struct buffer *reply = &call->front->value;
@@ -117,7 +116,7 @@ static uint32_t count_recorded(const struct front_call *call, uint32_t group)
         struct span token = call_argument(call, place);
         buffer_clear(reply);
         count += access_read_here(&call->front->access, group, OP_ONCE_KNOWS, &token, reply) &&
-                 !span_equal(buffer_span(reply), span_string(":0\r\n"));
+                 span_equal(buffer_span(reply), span_string(":1\r\n"));
     }
     return count;
 }
@@ -216,7 +215,7 @@ static enum front_outcome own_group_answered(struct front_call *call)
     if (part->answer.data[0] == ':' && (forgotten < tokens || default_has_record(call)))
         count = list_homes(call, group, tokens - forgotten, homes);
     if (count == 0) {
-        connection_answer_new(connection, front_explain_unknown(buffer_span(&part->answer)));
+        connection_answer_new(connection, buffer_span(&part->answer));
         return FRONT_DONE;
     }
     errand_free(connection);

@@ -385,8 +385,7 @@ static const char *partner_out_of_reach(struct front *front, uint32_t group, boo
 {
     const struct directory *directory = node_directory(front->node);
     const struct directory_group *dropped = directory_find_number(directory, group);
-    bool may_have_level = !node_can(front->node)->see_levels || known_group_has_level(&front->access, 0, LEVEL_SHARDS);
-    if (dropped == NULL || !front_group_has_keys(dropped) || !may_have_level)
+    if (dropped == NULL || !front_group_has_keys(dropped))
         return NULL;
     bool runs = !was_visited && runs_elsewhere(front->node, group);
     for (uint32_t i = 0; i < directory->count; i++) {
@@ -455,7 +454,7 @@ static enum front_outcome hear_of_closing(struct front_call *call, front_control
     const struct errand_part *part = &errand->parts[0];
     front_control *drop = errand->afterwards;
     bool closed = part->answer.data[0] == '+';
-    if (part->reached && !closed && front_explain_unknown(buffer_span(&part->answer)).data == part->answer.data)
+    if (part->reached && !closed)
         return front_group_error(call,
                                  "ERR the group has transactions that are open or in doubt; see TX.LIST, and drop "
                                  "it when they have ended");
@@ -539,8 +538,7 @@ static bool may_be_asked(const struct front *front, uint32_t group)
         return false;
     if (!node_hosts(front->node, group) && node_reaches_remotely(front->node, group))
         return true;
-    return node_group_status(front->node, group, &status) && node_calls_hindered(front->node, group, group) == NULL &&
-           (!node_can(front->node)->see_levels || status.level >= LEVEL_TRANSACTIONS);
+    return node_group_status(front->node, group, &status) && node_calls_hindered(front->node, group, group) == NULL;
 }
 
 enum front_outcome tx_before_drop(struct front_call *call, uint32_t group, front_control *drop)

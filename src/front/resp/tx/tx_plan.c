@@ -7,7 +7,7 @@
  * Between shards, commands that declare all their keys borrow only what they need, and have moves of their own
  * (tx_loans.h). The rest of this comment is about the others.
  *
- * Of a long queue, a shard lends only an excerpt (service/kv/tx/tx_excerpt.h). The host is the last group, unless a
+ * Of a long queue, a group lends only an excerpt (service/kv/tx/tx_excerpt.h). The host is the last group, unless a
  * shard has refused to lend such a queue whole. In the next attempt that shard only locks its keys in its turn, and is
  * the host when all others have lent theirs. Commands without keys need `default` as the host, so then none refuses.
  *
@@ -374,13 +374,12 @@ static uint32_t host_party(struct coordinator *coordinator)
                                                              : last_party(coordinator);
 }
 
-/* The flags of a party's move that lends. A group with a prefix may be at a level that knows only whole values. */
+/* The flags of a party's move that lends. */
 static uint32_t lending(const struct coordinator *coordinator, const struct survey *found, uint32_t party)
 {
-    bool is_shard = plan_is_shard(coordinator, party);
-    bool may_cut = coordinator->whole.size > 0 && (is_shard || coordinator->parties[party].group == 0);
-    bool may_keep = is_shard && may_have_keeper(coordinator, found) && !coordinator->lessons.has_keeper;
-    return TX_LEND | (may_cut ? TX_MAY_WANT : 0u) | (may_keep ? TX_MAY_KEEP : 0u);
+    bool may_keep = plan_is_shard(coordinator, party) && may_have_keeper(coordinator, found) &&
+                    !coordinator->lessons.has_keeper;
+    return TX_LEND | (coordinator->whole.size > 0 ? TX_MAY_WANT : 0u) | (may_keep ? TX_MAY_KEEP : 0u);
 }
 
 /* Unless the moves commit, `home` is `host`. Unless values travel, that is the last party. */

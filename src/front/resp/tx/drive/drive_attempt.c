@@ -1,5 +1,4 @@
 /* The attempts at a job whose scripts are driven (drive.h). */
-#include "access/known_group.h"
 #include "base/time.h"
 #include "front/resp/shards/sharded.h"
 #include "front/resp/tx/coordinator.h"
@@ -13,13 +12,6 @@ enum {
 static const char no_memory[] = "OOM no memory left to hold the request";
 
 /* ---- whether ---- */
-
-/* A gateway sees no levels. Where it does not know, a script is driven only after it has strayed. */
-static bool has_level(struct front *front)
-{
-    return node_directory(front->node)->latest_transfer != 0 ||
-           known_group_has_level(&front->access, 0, LEVEL_DRIVEN_SCRIPTS);
-}
 
 static bool would_travel(const struct front *front, struct command command)
 {
@@ -39,7 +31,7 @@ bool drive_is_needed(const struct coordinator *coordinator, struct span commands
         return false;
     for (struct command command; !travels && command_next(&commands, &command);)
         travels = would_travel(coordinator->front, command_innermost(command)) || span_has_patterns(command);
-    return travels && has_level(coordinator->front);
+    return travels;
 }
 
 size_t drive_extend_head(const struct coordinator *coordinator, uint8_t out[TX_DRIVEN_SIZE])
