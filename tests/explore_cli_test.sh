@@ -156,7 +156,7 @@ says 1 "after 0 deviations: SERIAL" raft --transaction --break readers-pass
 says 1 "after 1 deviation" raft --transaction --kinds crash --break decision-not-kept
 says 1 "after 1 deviation" raft --transaction --kinds cut --break transaction:no-fence
 refuses "--transfer does not go with pbft" pbft --transfer
-says 0 "runs with 1" raft --transfer --kinds crash,amnesia,death
+says 0 "runs with 1" raft --transfer --kinds death
 says 0 "no violation" paxos --transfer --deviations 0
 says 1 "COUNT" raft --transfer --deviations 0 --break changes-not-sent
 says 1 "COUNT" raft --transfer --deviations 0 --break slice-not-closed

@@ -52,16 +52,12 @@ mixed=transactions,shards,followers,members,mqtt,increments,topics,stops
 mixed=transactions,shards,queues,etcd,threads,slips,increments,large,stops
 "$program" sim raft --features "$mixed" --seed 461077 >"$folder/crew" || fail "$(cat "$folder/crew")"
 
-# New copies of restored shards, at nodes that also have their former parents.
+# New copies of restored shards.
 "$program" sim raft --features shards,moves,replicas,backups --faults crash --seeds 1..5 >"$folder/restored" ||
     fail "$(cat "$folder/restored")"
 
-# A node that is short of memory fills a twin whose parent's log, before its checkpoint, has a large value.
-"$program" sim raft --features shards,memory --seed 225 >"$folder/twin" || fail "$(cat "$folder/twin")"
-
-# A parent's checkpoint keeps a deleted large value, while the parent and its twin both write another.
-mixed=shards,backups,threads,memory,increments,errors
-"$program" sim raft --features "$mixed" --seed 928557 >"$folder/kept" || fail "$(cat "$folder/kept")"
+# Shards split and merge at nodes that are short of memory.
+"$program" sim raft --features shards,memory --seeds 1..4 --jobs 2 >"$folder/short" || fail "$(cat "$folder/short")"
 
 # Distant replicas are never level with the members while the publishers and the wandering clients write.
 "$program" sim raft --features shards,followers,moves,members,replicas,etcd,threads,distance,topics,consistency \
@@ -77,10 +73,6 @@ mixed=transactions,followers,leases,queues,mqtt,distance,increments,sentinels
 mixed=transactions,commands,followers,members,queues,etcd,mqtt,threads,distance,slips,increments,topics,stops,recoveries
 "$program" sim paxos --features "$mixed" --seed 240848 >"$folder/misplaced" || fail "$(cat "$folder/misplaced")"
 
-# A node holds a large value in a shard and in its twin, and the other members of a third shard grant that one more.
-mixed=shards,followers,moves,members,etcd,mirrors,backups,memory,recoveries
-"$program" sim paxos --features "$mixed" --seed 254432 >"$folder/outvoted" || fail "$(cat "$folder/outvoted")"
-
 # A transaction has a script whose key is in another shard than the keys of its other commands.
 mixed=transactions,shards,followers,members,threads,memory,waits
 "$program" sim raft --features "$mixed" --seed 297683 >"$folder/strayed" || fail "$(cat "$folder/strayed")"
@@ -88,14 +80,6 @@ mixed=transactions,shards,followers,members,threads,memory,waits
 # A full disk refuses the first subscription of a route from MQTT, and the workers wait for the second.
 mixed=transactions,followers,leases,queues,mqtt,threads,memory,large
 "$program" sim paxos --features "$mixed" --seed 308437 >"$folder/unheard" || fail "$(cat "$folder/unheard")"
-
-# A shard moves to a node that holds another shard twice for a split, and has room for it only after that.
-mixed=transactions,shards,leases,backups,threads,memory,increments,waits
-"$program" sim paxos --features "$mixed" --seed 339806 >"$folder/crowded" || fail "$(cat "$folder/crowded")"
-
-# A node that has lost its disk is filled with four young shards, one of which is still being split off.
-mixed=transactions,shards,backups,threads,memory,increments
-"$program" sim paxos --features "$mixed" --seed 500131 >"$folder/premature" || fail "$(cat "$folder/premature")"
 
 # Distant nodes work off a queue steadily, and need almost a minute for it.
 mixed=shards,followers,moves,members,replicas,queues,distance,consistency,recoveries

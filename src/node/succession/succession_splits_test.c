@@ -18,6 +18,12 @@ static void split(uint32_t parent, uint32_t slot)
     copy_splits_go_on = false;
 }
 
+static void split_by_transfer(uint32_t giver, uint32_t slot)
+{
+    uint32_t end_slot = directory_shard_of(node_directory(node_at(1)), giver)->end_slot;
+    transfer((struct transfer_request){.giver = giver, .first_slot = slot, .end_slot = end_slot});
+}
+
 static void count_in(uint32_t in, uint32_t shard, int64_t expected)
 {
     submit(1, in, OP_INCR, (struct span[]){span_string(shard_keys[shard])}, 1);
@@ -84,7 +90,7 @@ static void lose_splits(bool is_saved_before, uint32_t saved)
         }
         restart_all();
     }
-    split(3, 6000);
+    split_by_transfer(3, 6000);
     assert_int_equal(node_directory(node_at(1))->count, SHARDS + 1);
     expect_slots_as_listed();
 }
@@ -147,7 +153,7 @@ static void expect_split_cancelled(void)
 {
     assert_int_equal(node_directory(node_at(1))->count, 0);
     count_in(DEFAULT, 1, 2);
-    split(DEFAULT, 0);
+    split_by_transfer(DEFAULT, 0);
     count_in(2, 1, 3);
 }
 
@@ -236,7 +242,7 @@ static void the_word_for_default_does_not_cover_a_shard(void **state)
 {
     (void)state;
     found_alone_with_keys();
-    transfer((struct transfer_request){.end_slot = SLOT_COUNT});
+    split_by_transfer(DEFAULT, 0);
     save_group(DEFAULT);
     save_group(1);
     count_in(1, 1, 2);
@@ -252,7 +258,7 @@ static void without_the_inventory_the_word_covers_all_groups_and_says_so(void **
 {
     (void)state;
     found_alone_with_keys();
-    transfer((struct transfer_request){.end_slot = SLOT_COUNT});
+    split_by_transfer(DEFAULT, 0);
     save_group(DEFAULT);
     save_group(1);
     count_in(1, 1, 2);
@@ -326,7 +332,7 @@ static void shards_that_default_has_forgotten_are_given_up(void **state)
     save_group(2);
     accept_loss(stopped_without("log"));
     count_in(DEFAULT, 2, 2);
-    split(DEFAULT, 0);
+    split_by_transfer(DEFAULT, 0);
     count_in(SHARDS + 1, 2, 3);
     machine_stop(bench_machine(bench, 1));
     start(1, false);
@@ -373,7 +379,7 @@ static void forget_heirs(bool has_reserved)
         if (round == 1 && has_reserved) /* the next split is tried with a restart before it, and without */
             restart_beside_damaged_files();
     }
-    split(1, 5000); /* the key "c" is in slot 7365 */
+    split_by_transfer(1, 5000); /* the key "c" is in slot 7365 */
     count_in(next, 3, 3);
     restart_beside_damaged_files();
     expect_slots_as_listed();
