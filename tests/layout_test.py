@@ -74,6 +74,24 @@ TEST_NAME = re.compile(r"^testing/|[/_]test(ing)?[._][^/]*$")
 # The simulator knows a service through its file in lab/world/workload/. Every simulated node has these two.
 SERVICES_OF_THE_WORLD = ("service/kv/", "service/none/")
 
+# Only code that executes a log or reads stored data may ask for a level that is no longer served, and its tests.
+with open(os.path.join(SOURCE, "src/contract/level_replayed.h"), encoding="utf-8") as replayed:
+    REPLAYED_LEVEL = re.compile(r"\b(" + "|".join(re.findall(r"(LEVEL_\w+) = ", replayed.read())) + r")\b")
+REPLAYING = (
+    "contract/level_replayed.h", "contract/command.c", "service/", "storage/identity",
+    # Protocols read their old records, and write no newer ones until the level has risen.
+    "protocol/consensus/", "lessons/pbft/",
+    "node/kernel/node_ahead.h", "node/kernel/node_deliver.c", "node/kernel/session.c", "node/recording_read.c",
+    "node/speech/", "node/succession/plan_words.c", "node/scrub/scrub_slices.c", "node/shard/split_lost.c",
+    "node/backup/backup_part.c", "node/backup/marker.c", "node/backup/origin.c", "node/backup/old_logs",
+    "node/identity/node_founders", "node/identity/node_start.c", "node/identity/original_level",
+    "host/real/host_node.c", "tools/backup/",
+    # These concern the level at which a cluster began.
+    "node/level/node_level.c", "front/resp/config/database_scope.c", "front/resp/groups/new_group_nodes_test.c",
+    "tools/build.c", "tools/config_options.c",
+)
+COMMENT = re.compile(r"/\*.*?\*/", re.DOTALL)
+
 INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*([<"])([^>"]+)[>"]', re.MULTILINE)
 
 def stranger_of(path, group):
@@ -171,6 +189,8 @@ def complaints_about(root, path):
         yield f"{shown}: belongs into the folder of a front that the list of fronts names"
     if os.path.dirname(path) == "protocol/consensus":
         yield f"{shown}: belongs into one of the folders {', '.join(CONSENSUS)} or shared"
+    if not path.startswith(REPLAYING) and (level := REPLAYED_LEVEL.search(COMMENT.sub("", text))):
+        yield f"{shown}: names {level[0]}, but every peer and every request has that level"
     for part in foreign_state(path, text):
         yield f"{shown}: only the part {part} may name its own state"
     for match in INCLUDE.finditer(text):
@@ -220,6 +240,7 @@ def self_test():
     header = {"base/a.h": "", "node/n.h": "", "service/kv/kv.h": "", "host/real/r.h": "", "lab/l.h": "", "lib/check/c.h": ""}
     good = {"node/n.c": '#include "base/a.h"\n#include <stdio.h>\n#include "n.h"\n',
             "node/backup/a.c": '#include "node/speech/speech.h"\n#include "node/kernel/k.h"\nint a = PART_backup;\n',
+            "service/kv/kv.c": "int a = LEVEL_SHARDS;\n",
             "base/a_test.c": '#include "testing/t.h"\n',
             "lessons/pbft/pbft_exhibit.c": '#include "lab/l.h"\n',
             "lab/m.c": '#include "lib/check/c.h"\n',
@@ -255,6 +276,8 @@ def self_test():
         {"lab/world/w.c": '#include "service/till/till.h"\n'},
         {"admin/a.c": '#include "tools/option.h"\n'},
         {"admin/a.c": '#include "lab/l.h"\n'},
+        {"front/resp/f.c": "int a = LEVEL_SHARDS;\n"},
+        {"node/kernel/k.c": "int a = LEVEL_TRANSFERS;\n"},
         {"front/f.c": ""},
         {"misc/m.c": ""},
         {"main.c": ""},

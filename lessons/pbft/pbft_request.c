@@ -105,7 +105,7 @@ static void next_barrier(struct pbft *self, struct effects *out)
     const struct bundle header = {.node = self->self_node,
                                   .incarnation = self->incarnation,
                                   .first_number = ++self->barrier,
-                                  .level = LEVEL_OLDEST}; /* it holds no command */
+                                  .level = LEVEL_SERVED_MIN}; /* it holds no command */
     bundle_header_write(self->barrier_bytes, &header);
     send_barrier(self, out);
 }

@@ -177,7 +177,7 @@ bool feed_stream_send(struct feed_stream *stream, struct span message)
                                                        .incarnation = stream->label.life,
                                                        .first_number = number,
                                                        .first_incomplete = number,
-                                                       .level = LEVEL_OLDEST});
+                                                       .level = LEVEL_SERVED_MIN});
     const struct event_request request = {
         .kind = REQUEST_UPDATE, .first_number = number, .count = 1, .bytes = buffer_span(bundle)};
     step(stream, &(struct event){.kind = EVENT_REQUEST, .request = request});

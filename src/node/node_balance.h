@@ -15,7 +15,7 @@ struct group_figures {
     uint32_t group, leader; /* 0: it has none */
     uint64_t bytes, keys;
     uint32_t ops, load; /* commands per second: now, and averaged over several seconds */
-    uint16_t slots;     /* that the shard owned when these were measured; below LEVEL_TRANSFERS, the end of them */
+    uint16_t slots;     /* that the shard owned when these were measured */
     enum placement_trouble trouble; /* of the transfer in which it gives */
     bool sheds;                     /* `bytes` still counts keys that it has given away */
     bool lags; /* a member lacks commands that were committed over a second ago, or does not vote yet */
@@ -51,7 +51,6 @@ enum goal_kind {
     GOAL_SPLIT_MARK,
     /* A `lockstep member` has not finished (front/resp/members/member_intent.h). It does not concern the balancer. */
     GOAL_INTENT,
-    /* These need LEVEL_TRANSFERS. */
     GOAL_JOIN,             /* the slots from that one on are to be in one shard: the end of them, a u32 */
     GOAL_GATHER,           /* the keys of a prefix are to be in one shard: the prefix, under its goal_number_of */
     GOAL_SCATTER,          /* the keys of that group's prefix are to return to the ordinary shards: any byte */

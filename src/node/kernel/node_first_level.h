@@ -9,7 +9,7 @@
 static inline uint32_t member_first_level(const struct member *member)
 {
     uint32_t level = member->node->identity.birth_level;
-    return spec_begins_empty(member->spec) && level < LEVEL_TRANSFERS ? LEVEL_TRANSFERS : level;
+    return spec_begins_empty(member->spec) && level < LEVEL_SERVED_MIN ? LEVEL_SERVED_MIN : level;
 }
 
 #endif
