@@ -271,9 +271,14 @@ static bool is_unlisted(struct rclone *rclone, const char *path, const struct tr
     return unlisted;
 }
 
+static bool seems_missing(const struct request *request, int status)
+{
+    return request->may_miss && (status == STATUS_NO_FOLDER || status == STATUS_NO_OBJECT);
+}
+
 static bool is_missing(struct rclone *rclone, const struct request *request, int status, const struct tries *tries)
 {
-    if (!request->may_miss || (status != STATUS_NO_FOLDER && status != STATUS_NO_OBJECT))
+    if (!seems_missing(request, status))
         return false;
     if (!request->checks_missing)
         return true;
@@ -288,6 +293,9 @@ static bool ask_until_answered(struct rclone *rclone, const struct request *requ
     while ((status = run(rclone, request, tries, &errors)) != 0) {
         if (is_missing(rclone, request, status, tries))
             break;
+        /* Most likely the name is mistaken. That is told after the last try, and needs no warning before it. */
+        if (!rclone->has_answered && seems_missing(request, status))
+            tries->warn_ns = clock_monotone_ns() + WARN_S * NS_PER_S;
         explain(rclone, request, status, &errors, tries);
         if (!may_repeat(rclone, request, tries))
             break;
