@@ -14,7 +14,7 @@ import tempfile
 import unittest.mock
 
 from members_cluster import OPTIONS, Cluster
-from support.container import pretend_container
+from support.container import pretend_container, resize_container
 from support.resp import Client, Error
 from support.waiting import until
 
@@ -220,7 +220,7 @@ def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--protocol", default="raft")
     protocol = parser.parse_args().protocol
-    pretend_container(CONTAINER)
+    pretend_container(2 * CONTAINER)
     # In 512 MiB such a value is refused, because every member could bring one at the same time.
     with running(protocol, "--memory-limit", "1gb") as (cluster, nodes):
         for port in nodes[0].port, cluster.gateway.port:
@@ -230,6 +230,7 @@ def main():
             follower = next(node for node in nodes if node is not leader)
             a_large_value_costs_three_times_its_size(nodes, follower.port,
                                                      paused_while_a_value_arrives(cluster, leader, follower))
+    resize_container(CONTAINER)
     with running(protocol) as (cluster, nodes):
         first, *others = nodes
         for port in first.port, cluster.gateway.port:
@@ -240,6 +241,7 @@ def main():
         nothing_is_taken_over_the_limit(first.port)
         a_large_request_gets_a_large_answer(first.port)
         waiters_and_steps_ask_for_room(cluster, first.port)
+    resize_container(16 * CONTAINER)
     with running(protocol, "--memory-limit", str(LIMIT_OF_SMALL)) as (cluster, nodes):
         cluster.gateway.kill()
         cluster.gateway.arguments = [word.replace(str(LIMIT_OF_SMALL), "8gb") for word in cluster.gateway.arguments]

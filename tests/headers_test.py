@@ -74,7 +74,7 @@ def self_test():
             "src/base/case.h": guard.format("#include <stdint.h>\n_Static_assert(sizeof(uint8_t) == 1, \"\");")}
     bad = [
         {"src/base/case.h": guard.format("uint64_t f(void);")},
-        {"src/base/case.h": "struct twice { int x; };\n"},
+        {"src/base/case.h": "static int twice = 1;\n"},
         {"include/case.h": guard.format("_Static_assert(1, \"no C99\");")},
         {"include/case.h": guard.format("int f(int class);")},
     ]
