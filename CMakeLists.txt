@@ -78,6 +78,9 @@ endif()
 if(CMAKE_C_COMPILER_ID STREQUAL GNU AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   add_compile_options(-mmemset-strategy=libcall:-1:noalign -mmemcpy-strategy=libcall:-1:noalign)
 endif()
+# Distributions build these into their compilers, but one from elsewhere may lack them. And the programs shall not need
+# the libraries of a compiler that the machine's packages do not know.
+add_link_options(LINKER:--build-id LINKER:--enable-new-dtags -static-libgcc)
 # Strict C23 hides POSIX; the hosts need it. The cores are kept from using it by tests/purity_test.py.
 add_compile_definitions(_DEFAULT_SOURCE)
 if(LOCKSTEP_WERROR)
