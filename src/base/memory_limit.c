@@ -66,7 +66,7 @@ static uint64_t limit_of_group(const char *mounts, const char *group, bool unifi
     uint64_t limit = UINT64_MAX;
     char line[LINE_SIZE], root[LINE_SIZE], point[LINE_SIZE], type[LINE_SIZE], options[LINE_SIZE];
     while (fgets(line, sizeof line, file) != NULL) {
-        const char *rest = strstr(line, " - ");
+        const char *rest = strstr(line, " - cgroup");
         if (rest == NULL || sscanf(line, "%*s %*s %*s %4095s %4095s", root, point) != 2 ||
             sscanf(rest, " - %4095s %*s %4095s", type, options) != 2)
             continue;

@@ -14,8 +14,8 @@ enum { ZONE_SIZE = 32 }; /* with its zero */
 struct group_figures {
     uint32_t group, leader; /* 0: it has none */
     uint64_t bytes, keys;
-    uint32_t ops, load; /* commands per second: now, and averaged over several seconds */
-    uint16_t slots;     /* that the shard owned when these were measured */
+    uint32_t ops, load;             /* commands per second: now, and averaged over several seconds */
+    uint16_t slots;                 /* that the shard owned when these were measured */
     enum placement_trouble trouble; /* of the transfer in which it gives */
     bool sheds;                     /* `bytes` still counts keys that it has given away */
     bool lags; /* a member lacks commands that were committed over a second ago, or does not vote yet */
