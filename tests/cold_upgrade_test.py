@@ -6,9 +6,10 @@ The archives were written by release 1.0 at the old levels, and ended by kill -9
 
 tails.tar.xz       a cluster for each of TAILS. Its logs end differently, and two of them contradict each other
 splits-10.tar.xz   one cluster at the three moments of SPLITS
+busy-6.tar.xz      one cluster at two moments of a reconfiguration, and within a round of markers
 upgraded-11.tar.xz a cluster of level 6 that release 1.0 has raised, and its backup. Both still have the old commands
 
-usage: cold_upgrade_test.py [tails] [splits] [upgraded]
+usage: cold_upgrade_test.py [tails] [splits] [busy] [upgraded]
 """
 import contextlib
 import json
@@ -199,6 +200,12 @@ def splits():
         split_ends(name, 1)
 
 
+def busy():
+    for name, dead in ("planned", 3), ("stopped", 2), ("marked", 1):
+        with unpacked("busy-6.tar.xz", name) as root, Nodes(root, "raft", 6) as nodes:
+            upgrade(nodes, dead, lambda port: has_it_all(port, 6, {}))
+
+
 def upgraded():
     def look(port):
         has_it_all(port, 6, {"raised": "new", "late:key": "new"})
@@ -214,6 +221,6 @@ def upgraded():
 
 if __name__ == "__main__":
     make_nodes_patient()
-    for part in tails, splits, upgraded:
+    for part in tails, splits, busy, upgraded:
         if part.__name__ in sys.argv[1:] or len(sys.argv) == 1:
             part()

@@ -32,7 +32,7 @@ from support.resp import Client, ask  # noqa: E402
 from support.waiting import until  # noqa: E402
 
 FORMATS = {1: "format-1.tar.xz", 6: "format-5.tar.xz", 10: "format-10.tar.xz"}  # by their levels
-OP_SPLIT_READY, OP_SPLIT_NOW, OP_SPLIT_CONFIRM = 962, 963, 966
+OP_PLAN, OP_STOP, OP_MARKER, OP_SPLIT_READY, OP_SPLIT_NOW, OP_SPLIT_CONFIRM = 9, 11, 13, 962, 963, 966
 
 
 def pack(folder, name):
@@ -122,6 +122,17 @@ def tails(folder):
     pack(folder, "tails.tar.xz")
 
 
+def take_step(nodes, step):
+    send_signal(nodes, [step % 3 + 1], signal.SIGCONT)
+    time.sleep(0.003)
+    send_signal(nodes, [step % 3 + 1], signal.SIGSTOP)
+    time.sleep(0.01)
+
+
+def copy(nodes, root):
+    shutil.copytree(f"{nodes.root}/data", f"{root}/data", ignore=shutil.ignore_patterns(".handover"))
+
+
 def splits(folder):
     """The nodes take short steps in turn, and their directories are copied while all of them stand still."""
     def have(op):
@@ -136,20 +147,48 @@ def splits(folder):
         send_signal(nodes, nodes.numbers, signal.SIGSTOP)
         client.send("GROUP.SPLIT shard-1 8192")
         for step in range(1000):
-            send_signal(nodes, [step % 3 + 1], signal.SIGCONT)
-            time.sleep(0.003)
-            send_signal(nodes, [step % 3 + 1], signal.SIGSTOP)
-            time.sleep(0.01)
+            take_step(nodes, step)
             count = len(have(OP_SPLIT_NOW))
             assert not have(OP_SPLIT_CONFIRM), "the split has ended too soon"
             for name, (wanted, _) in SPLITS.items():
                 if count == wanted and len(have(OP_SPLIT_READY)) > 1 and not os.path.exists(f"{folder}/{name}"):
-                    shutil.copytree(f"{nodes.root}/data", f"{folder}/{name}/data",
-                                    ignore=shutil.ignore_patterns(".handover"))
+                    copy(nodes, f"{folder}/{name}")
             if count > 1:
                 break
     assert sorted(os.listdir(folder)) == sorted(SPLITS), os.listdir(folder)
     pack(folder, "splits-10.tar.xz")
+
+
+def busy(folder):
+    """As splits(). Naming another leader is a reconfiguration."""
+    def counts(head):
+        folders = (Path(nodes.root, f"data/node-{number}") for number in nodes.numbers)
+        return [max(each.glob("log-*"), key=os.path.getmtime).read_bytes().count(head) for each in folders]
+
+    def copy_when_two_have(head, name):
+        before = counts(head)
+        for step in range(300):
+            take_step(nodes, step)
+            if step % 3 == 2 and sum(now > then for now, then in zip(counts(head), before)) > 1:
+                return copy(nodes, f"{folder}/{name}")
+        raise AssertionError(f"{name} is not reached")
+
+    with tempfile.TemporaryDirectory() as other, Nodes(f"{other}/a", "raft", 6, "--election-timeout", "3s") as nodes:
+        begin(nodes)
+        write()
+        client, leader = Client(PORT), nodes.others(leader_of(nodes))[0]
+        send_signal(nodes, nodes.numbers, signal.SIGSTOP)
+        client.send(f"MEMBER.PLAN default 1,2,3 LEADER {leader}")
+        for name, op in ("planned", OP_PLAN), ("stopped", OP_STOP):
+            copy_when_two_have(struct.pack("<HHII", op, 0, 2, 12), name)
+        send_signal(nodes, nodes.numbers, signal.SIGCONT)
+        assert client.hear() == "OK"
+        nodes.start([])
+        last_round = client.call("BACKUP.OFFER 0")[6]
+        send_signal(nodes, nodes.numbers, signal.SIGSTOP)
+        client.send(f"BACKUP.MARK {last_round + 1} 1000")
+        copy_when_two_have(struct.pack("<HHIIH", OP_MARKER, 0, 1, 12, 1000 << 2), "marked")
+    pack(folder, "busy-6.tar.xz")
 
 
 def upgraded(folder):
@@ -240,7 +279,7 @@ def logs(folder):
     text.write_bytes(subprocess.check_output([program, "--answer"], input=text.read_bytes()))
 
 
-SAMPLES = {each.__name__: each for each in (tails, splits, upgraded, backup_1, twice, large, site, library, logs)}
+SAMPLES = {each.__name__: each for each in (tails, splits, busy, upgraded, backup_1, twice, large, site, library, logs)}
 
 if __name__ == "__main__":
     if len(sys.argv) != 3 or sys.argv[1] not in SAMPLES:
