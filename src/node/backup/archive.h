@@ -18,8 +18,8 @@
 
 #define ARCHIVE_MAGIC "LKBACKUP"
 enum { ARCHIVE_HEAD_SIZE = 16, ARCHIVE_SAVED_SIZE = ARCHIVE_HEAD_SIZE + 8, ARCHIVE_GROUP_SIZE = ORIGIN_SIZE + 24 };
-/* In a chapter, dropped ones included; and the same for builds below LEVEL_TRANSACTIONS. */
-enum { ARCHIVE_GROUPS_MAX = 2048, ARCHIVE_GROUPS_FEW = 64 };
+/* In a chapter, dropped ones included. */
+enum { ARCHIVE_GROUPS_MAX = 2048 };
 
 enum archive_kind { ARCHIVE_CHAPTER, ARCHIVE_GROUP, ARCHIVE_STATE, ARCHIVE_DELIVERIES, ARCHIVE_SAVED };
 

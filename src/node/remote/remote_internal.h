@@ -78,7 +78,7 @@ enum record_kind {
     RECORD_STATE,  /* ends each unit of a replica. who: the leader; number: the term; value: the replica's index */
 };
 /* The flags of RECORD_STATE also have the enum node_memory of the replica's node, and the guest's wants. If
- * those include notices, its bytes are a u64, how many pieces the replica has received; older builds leave that out. */
+ * those include notices, its bytes are a u64, how many pieces the replica has received. */
 enum { FLAG_LOST = 1, MEMORY_SHIFT = 1, MEMORY_MASK = 3, FLAG_OVERFULL = 8, WANTS_SHIFT = 8 };
 
 /* remote_wire.c */

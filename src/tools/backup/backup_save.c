@@ -209,11 +209,8 @@ static bool is_outdated(struct saving *saving, const struct offer *offer)
 static bool copy_state(struct saving *saving, const struct offer *offer)
 {
     saving->round_min = 0;
-    bool crowded = directory_is_crowded(&saving->offers.directory) || saving->offers.directory.latest_transfer != 0;
-    if (saving->writer.place.group_count >= (crowded ? ARCHIVE_GROUPS_MAX : ARCHIVE_GROUPS_FEW))
-        return begin_anew(saving, offer,
-                          crowded ? "is one more than the 2,048 that can follow one full save"
-                                  : "is one more than the 64 that can follow one full save");
+    if (saving->writer.place.group_count >= ARCHIVE_GROUPS_MAX)
+        return begin_anew(saving, offer, "is one more than the 2,048 that can follow one full save");
     uint64_t began_ns = uv_hrtime();
     if (is_outdated(saving, offer))
         return false;
