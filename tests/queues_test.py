@@ -204,6 +204,12 @@ def a_script_copies_neither_of_two_long_queues(cluster, one, two):
     assert client(("DEL", one, two)) == 2
 
 
+def a_group_with_a_prefix_lends_no_long_queue_whole(cluster):
+    assert ask(cluster.ports[0], "GROUP.CREATE", "lender", "PROTOCOL", "raft", "PREFIX", "lent:") == "OK"
+    until("all serve the group", lambda: all(ask(port, "EXISTS", "lent:one") == 0 for port in cluster.ports))
+    a_script_copies_neither_of_two_long_queues(cluster, "lent:one", "{b}two")
+
+
 def a_long_queue_changes_no_answer_of_a_command_without_keys(port):
     client, listener = Client(port), Client(port)
     listener("SUBSCRIBE news")
@@ -467,10 +473,6 @@ def main():
         a_function_that_loops_costs_other_messages_no_attempt(cluster.nodes[1])
         a_long_queue_stays_in_its_shard(cluster.ports[0])
         a_script_copies_neither_of_two_long_queues(cluster, "{a}one", "{b}two")
-        assert ask(cluster.ports[0], "GROUP.CREATE", "jobs", "PROTOCOL", "raft", "PREFIX", "jobs:") == "OK"
-        until("all serve the group", lambda: all(ask(port, "EXISTS", "jobs:one") == 0 for port in cluster.ports))
-        a_script_copies_neither_of_two_long_queues(cluster, "jobs:one", "{b}two")
-        assert ask(cluster.ports[0], "GROUP.DROP", "jobs") == "OK"
         a_long_queue_changes_no_answer_of_a_command_without_keys(cluster.ports[0])
         an_outbox_that_no_answer_can_hold_is_published_once(cluster)
         an_entry_that_the_broker_cannot_take_becomes_one_dead_letter(cluster)
@@ -479,6 +481,7 @@ def main():
         each_job_is_done_once(cluster)
         each_order_was_published_once(cluster)
         each_reading_has_arrived_once(cluster)
+        a_group_with_a_prefix_lends_no_long_queue_whole(cluster)
         a_backup_has_messages_and_leases(cluster, folder)
 
 

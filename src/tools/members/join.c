@@ -15,7 +15,7 @@
 #include "host/real/proof_sodium.h"
 #include "host/real/tls/tls_context.h"
 
-enum { PEER_PORT_MS = 1000 };
+enum { PEER_PORT_MS = 1000, GATEWAYS_MS = 3000 };
 enum { QUICK_ATTEMPTS = 30, SLOW_PAUSES = 10 }; /* after so many attempts, there are so many pauses between two */
 
 static bool is_loopback(const char *text)
@@ -145,6 +145,24 @@ static bool names_peer_port(struct census *census)
     return false;
 }
 
+/* Old stored data may give one number to a gateway and to a node that has yet to join. False also if the cluster does
+ * not tell, since a node may join without the right to ask. */
+static bool is_enrolled(const struct member_view *view, uint32_t node)
+{
+    struct cluster_link link;
+    struct resp_value clients;
+    cluster_link_init(&link, cluster_login_of_process(GATEWAYS_MS), view->address);
+    enum cluster_outcome outcome = cluster_ask(&link, (const char *const[]){"GROUP.CLIENTS", NULL}, &clients);
+    cluster_close(&link);
+    if (outcome != CLUSTER_OK)
+        return false;
+    bool found = false;
+    for (size_t i = 0; i < clients.count; i++)
+        found |= clients.items[i].count > 0 && clients.items[i].items[0].integer == node;
+    resp_value_free(&clients);
+    return found;
+}
+
 static enum asked attempt(struct census *census, const struct join_wish *wish, struct joining *out)
 {
     enum asked asked = census_take(census);
@@ -177,6 +195,14 @@ static enum asked attempt(struct census *census, const struct join_wish *wish, s
     }
     if (!is_like(seated, &own) || !has_role(seated, wish))
         return admit(census, wish, &own, seated);
+    if (!has_seat(view, own.node) && is_enrolled(view, own.node)) {
+        snprintf(
+            census->why, sizeof census->why,
+            "%u was given to this node and to a gateway at the same time; send `GROUP.EXPEL %u`, enrol the gateway "
+            "under another number, and start this node again",
+            own.node, own.node);
+        return ASKED_REFUSED;
+    }
     take_over(view, own.node, out);
     return ASKED_DONE;
 }
