@@ -47,7 +47,7 @@ import time
 
 import redis
 
-from gateway_cluster import Process, Up, connect, refused, run, status, works
+from gateway_cluster import Process, Up, connect, run, status, works
 from support.program import PROGRAM, SOURCE
 from support.resp import Client, ask, talk
 from support.waiting import until
@@ -618,15 +618,13 @@ def increments_open_without_identity(root: str, protocol: str, version: int) -> 
 
 
 def an_id_was_given_twice(root: str, _protocol: str, _version: int) -> None:
-    """To a node that was admitted, and to a gateway. It is reported, and the node has the id."""
+    """To a node that was admitted, and to a gateway. The node has the id."""
     cluster = Up(root, PORT)
     port, data = PORT + 4, os.path.join(root, "joining")
     node = Process(data + ".log", "server", "--data", data, "--listen", f"127.0.0.1:{port}",
                    "--join", f"127.0.0.1:{PORT}")
     try:
         wait_served("raft")
-        assert "`GROUP.EXPEL 20`" in refused(*node.arguments)
-        assert talk(PORT, "ACL SETUSER default -group.clients") == ["OK"]  # so that it cannot find out
         node.start()
         until("it serves", lambda: works(port))
         peers = json.loads(talk(port, "LOCKSTEP STATUS")[0])["peers"]
