@@ -7,6 +7,7 @@ usage: moving_newer_test.py [CLASS.test_NAME]...
 import os
 import shutil
 import signal
+import time
 import unittest
 from pathlib import Path
 
@@ -133,6 +134,7 @@ class AppendOnly(WithServers):
     def test_a_directory_has_a_base_and_increments(self):
         for program, preamble in (VALKEY, "no"), (REDIS, "yes"), (REDIS, "no"):
             self.begin(program, preamble)
+            time.sleep(0.02)  # or the dump may get the timestamp of the directory, as in a copy
             self.theirs("SAVE")
             self.write(program)
             self.ends(self.start("import", self.parts))
