@@ -120,9 +120,19 @@ bool node_knows_orderer(const struct node *node, uint32_t group)
     return member != NULL && may_hand_in(member);
 }
 
+/* The oldest bundle may have been made for a remote member or a twin, or have lost its raise by a deadline. */
+static bool begins_with_raise(const struct lane *lane)
+{
+    if (lane->bundles_head == lane->bundles_tail)
+        return true;
+    struct span rest = buffer_span(&lane->bundles[lane->bundles_head & lane->bundles_mask].bytes);
+    struct command first;
+    return span_take(&rest, BUNDLE_HEADER_SIZE) != NULL && command_next(&rest, &first) && first.op == OP_LEVEL;
+}
+
 bool lane_is_held(const struct member *member, const struct lane *lane)
 {
-    if (member_is_outdated(member) && (lane->read || !member->role->votes))
+    if (member_is_outdated(member) && (lane->read || !member->role->votes || !begins_with_raise(lane)))
         return true;
     if (lane->read)
         return lane->awaits_order;

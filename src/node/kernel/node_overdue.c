@@ -35,6 +35,8 @@ static const char being_filled[] =
 static const char no_turn[] = "CLUSTERDOWN the request has waited too long for its turn; it has not been executed";
 static const char no_leader_read[] = "CLUSTERDOWN no leader: the read could not be confirmed in time" ELSEWHERE;
 static const char late_read[] = "CLUSTERDOWN the read could not be confirmed in time" ELSEWHERE;
+static const char not_raised[] = "CLUSTERDOWN the group's data is from a release before 1.0, and is served once a "
+                                 "quorum has stored its upgrade; it has not been executed; see that the disks have room";
 static const char unknown_fate[] =
     "INDETERMINATE no answer in time: the command may have been executed, or may yet be; only a command that was "
     "sent with ONCE is safe to send again";
@@ -242,7 +244,11 @@ static bool refuse_unsent(struct member *member, struct lane *lane)
 /* NULL unless the member itself lacks the group's state. */
 static const char *why_behind(const struct member *member)
 {
-    return member_is_loading(member) ? NODE_LOADING : member->adopting.phase != ADOPT_NONE ? being_filled : NULL;
+    if (member_is_loading(member))
+        return NODE_LOADING;
+    if (member->adopting.phase != ADOPT_NONE)
+        return being_filled;
+    return member_is_outdated(member) && member->orderer != 0 ? not_raised : NULL;
 }
 
 const char *member_why_unread(const struct member *member)

@@ -68,18 +68,20 @@ static void *ring_doubled(struct heap *heap, void *ring, uint64_t *mask, uint64_
     return doubled;
 }
 
-static bool has_room_for(const struct member *member, const struct lane *lane, uint32_t count)
+/* Holding all updates back would hold back the raise too, since a session executes its requests in order. So each
+ * bundle of an outdated voter begins with one. */
+static bool raises_first(const struct member *member, const struct lane *lane)
+{
+    return member_is_outdated(member) && !lane->read && member->role->votes;
+}
+
+bool lane_has_room(const struct member *member, const struct lane *lane)
 {
     const struct node_options *options = member->node->options;
     uint64_t taken = lane->next_number - lane->first_incomplete + lane->preface + lane->reserved;
     /* Updates that come before the member has started leave a place for its first grant of memory. */
     taken += !member->started && !lane->read && member->memory != NULL && options->memory_bytes != 0;
-    return taken + count <= options->window;
-}
-
-bool lane_has_room(const struct member *member, const struct lane *lane)
-{
-    return has_room_for(member, lane, 1);
+    return taken + raises_first(member, lane) < options->window;
 }
 
 bool node_request_room(const struct node *node, uint32_t group, bool read)
@@ -131,7 +133,7 @@ void member_request_level(struct member *member, uint32_t level)
 {
     uint8_t argument[4];
     store_u32(argument, level);
-    struct buffer *out = begin_command(member->node, &member->lanes[0]);
+    struct buffer *out = begin_command(member->node, &node_asker_of(member->node, member->spec->group)->lanes[0]);
     size_t at = command_begin(out, OP_LEVEL, 0, 1);
     invariant(at != SIZE_MAX && command_argument(out, span_of(argument, sizeof argument)),
               "a level has room in the node's heap");
@@ -143,10 +145,7 @@ struct buffer *node_request_begin(struct node *node, uint32_t group, bool read)
 {
     struct member *member = node_asker_of(node, group);
     struct lane *lane = &member->lanes[read];
-    /* Holding updates back would hold back the raise too, since a session executes its requests in order. So each
-     * bundle begins with one. If the window has no room for it, an earlier bundle has it. */
-    if (lane->building_count == 0 && !read && member_is_outdated(member) && member->role->votes &&
-        has_room_for(member, lane, 2))
+    if (lane->building_count == 0 && raises_first(member, lane) && lane_has_room(member, lane))
         member_request_level(member, LEVEL_SERVED_MIN);
     if (lane->preface > 0 && node_request_room(node, group, read))
         parts_on_member(member, MEMBER_PREFACE);

@@ -122,11 +122,50 @@ static void nothing_is_served_before_the_level_has_risen(void **state)
     bench_free(bench);
 }
 
+/* As the requests that a twin or a remote member has taken before it got its vote. */
+static void an_update_without_a_raise_is_not_handed_in(void **state)
+{
+    (void)state;
+    struct bench *bench = bench_create(3, &puppet_protocol, &tally_service);
+    struct machine *first = start_outdated(bench);
+    first->node->members[0]->sessions.level = LEVEL_SERVED_MIN;
+    machine_request(first, false, TALLY_ADD, 5, 1);
+    first->node->members[0]->sessions.level = 1;
+    bench_advance(bench, 60 * NS_PER_S);
+    assert_int_equal(machine_answer(first, 1)->kind, ANSWER_REFUSED);
+    assert_int_equal(machine_tally(first)->total, 0);
+    assert_int_equal(node_level(first->node), LEVEL_SERVED_MIN);
+    bench_free(bench);
+}
+
+static void a_stand_in_asks_for_the_level_of_its_member(void **state)
+{
+    (void)state;
+    struct bench *bench = bench_create(1, &puppet_protocol, &tally_service);
+    struct machine *machine = bench_machine(bench, 1);
+    struct group_spec specs[2] = {machine->spec, machine->spec};
+    specs[1].group++;
+    specs[1].name = "second";
+    machine->options.groups = specs;
+    machine->options.group_count = 2;
+    assert_int_equal(machine_start(machine, true), 0);
+    struct member *member = machine->node->members[1], *stand_in = machine->node->members[0];
+    member->stand_in = stand_in;
+    member_request_level(member, LEVEL_NEWEST);
+    member->stand_in = NULL;
+    assert_int_equal(member->lanes[0].building.size, 0);
+    assert_int_equal(stand_in->lanes[0].building_count, 1);
+    assert_true(stand_in->lanes[0].building.size > BUNDLE_HEADER_SIZE);
+    bench_free(bench);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_outdated_group_rises_by_itself),
         cmocka_unit_test(nothing_is_served_before_the_level_has_risen),
+        cmocka_unit_test(an_update_without_a_raise_is_not_handed_in),
+        cmocka_unit_test(a_stand_in_asks_for_the_level_of_its_member),
         cmocka_unit_test(without_the_rule_an_older_member_is_left_behind),
         cmocka_unit_test(the_check_finds_a_level_that_is_not_recorded),
         cmocka_unit_test(a_node_stops_at_a_level_that_it_does_not_speak),

@@ -441,7 +441,7 @@ static bool may_lose_seat(const struct member *replica)
     const struct roster *known = node_known_roster(replica->node, replica->spec->group);
     uint32_t self = replica->spec->self;
     return known != NULL && (!roster_has(known, self, SEAT_MEMBER) || roster_has(known, self, SEAT_LEAVES)) &&
-           node_reaches_remotely(replica->node, replica->spec->group);
+           node_reaches_remotely(replica->node, replica->spec->group) && !member_is_outdated(replica);
 }
 
 /* A twin takes requests while its shard is reserved, since it is about to begin. If it is late it must give them up.
