@@ -245,7 +245,7 @@ def greeting(sender, cluster=1, version=1, oldest=1):
 def strangers(cluster):
     cases = [
         (cluster.nodes[0], b"GET / HTTP/1.1\r\nHost: x\r\n\r\n" + b"y" * 100, "no lockstep greeting"),
-        (cluster.nodes[1], greeting(2, version=2), "belongs to another cluster"),
+        (cluster.nodes[1], greeting(2, version=10), "it runs a release before 1.0, which this one cannot work with; stop"),
         (cluster.nodes[2], greeting(2, version=99, oldest=99), "while this build speaks up to"),
     ]
     for node, data, words in cases:
