@@ -35,8 +35,9 @@ static const char being_filled[] =
 static const char no_turn[] = "CLUSTERDOWN the request has waited too long for its turn; it has not been executed";
 static const char no_leader_read[] = "CLUSTERDOWN no leader: the read could not be confirmed in time" ELSEWHERE;
 static const char late_read[] = "CLUSTERDOWN the read could not be confirmed in time" ELSEWHERE;
-static const char not_raised[] = "CLUSTERDOWN the group's data is from a release before 1.0, and is served once a "
-                                 "quorum has stored its upgrade; it has not been executed; see that the disks have room";
+static const char not_raised[] =
+    "CLUSTERDOWN the group's data is from a release before 1.0, and is served once a "
+    "quorum has stored its upgrade; it has not been executed; see that the disks have room";
 static const char unknown_fate[] =
     "INDETERMINATE no answer in time: the command may have been executed, or may yet be; only a command that was "
     "sent with ONCE is safe to send again";
