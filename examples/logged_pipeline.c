@@ -87,8 +87,9 @@ int main(int argc, char **argv)
         ended = size < 0;
         while (number > status.inputs && lockstep_logging_input(logging, line, ended ? 0 : (size_t)size) != LOCKSTEP_OK)
             if (size > LOCKSTEP_MESSAGE_BYTES_MAX || lockstep_station_dispatch(station, -1) < 0)
-                return fprintf(stderr, "line %llu was not taken\n", (unsigned long long)number), 1;
+                return free(line), fprintf(stderr, "line %llu was not taken\n", (unsigned long long)number), 1;
     }
+    free(line);
     while (lockstep_station_dispatch(station, -1) >= 0)
         continue;
     return 1;

@@ -31,7 +31,7 @@ INSTALL = "apt-get install -y --reinstall ./lockstep_*.deb"
 ASK = "redis-cli -e -p 7001"
 LOG = "/var/log/lockstep/lockstep.log"
 EXAMPLES = "/usr/share/doc/liblockstep-dev/examples"
-PROJECT = f"""cmake_minimum_required(VERSION 4.4)
+PROJECT = f"""cmake_minimum_required(VERSION 3.25)
 project(outside LANGUAGES C)
 find_package(lockstep 0.1 REQUIRED)
 foreach(kind lockstep static)

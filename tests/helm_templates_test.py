@@ -62,8 +62,10 @@ def only_the_nodes_own_values_restart_them(folder):
 def no_password_travels_in_clear_by_default(folder):
     usual = render(folder, backup={"enabled": True})
     assert [port["name"] for port in usual["Service", "db-lockstep"]["spec"]["ports"]] == ["clients-tls", "http"]
-    assert {"port 0", "tls-cluster yes"} <= {*usual["ConfigMap", "db-lockstep-node"]["data"]["lockstep.conf"].split("\n")}
-    pods = [each["spec"]["template"]["spec"] for (kind, _), each in usual.items() if kind in ("StatefulSet", "Deployment")]
+    settings = usual["ConfigMap", "db-lockstep-node"]["data"]["lockstep.conf"].split("\n")
+    assert {"port 0", "tls-cluster yes"} <= set(settings)
+    pods = [each["spec"]["template"]["spec"] for (kind, _), each in usual.items()
+            if kind in ("StatefulSet", "Deployment")]
     assert len(pods) == 3
     for pod in pods:
         assert {"name": "LOCKSTEP_CLI_TLS", "value": "yes"} in pod["containers"][0]["env"], pod

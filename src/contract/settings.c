@@ -86,7 +86,7 @@ const char *settings_add(char settings[SETTINGS_SIZE], struct span name, struct 
     memcpy(settings + at, name.data, name.size);
     at += name.size;
     settings[at++] = '=';
-    memcpy(settings + at, value.data, value.size);
+    memcpy(settings + at, value.data, value.size); /* NOLINT(clang-analyzer-core.NonNullParamChecker) */
     settings[at + value.size] = '\0';
     return NULL;
 }

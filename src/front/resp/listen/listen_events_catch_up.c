@@ -224,5 +224,6 @@ bool events_hold_subscription(const struct front_call *call)
 
 bool events_awaited_by(const struct connection *connection)
 {
-    return connection->listener != NULL && connection->listener->events.round > events_of(connection->front)->rounds_ended;
+    return connection->listener != NULL &&
+           connection->listener->events.round > events_of(connection->front)->rounds_ended;
 }

@@ -65,8 +65,8 @@ struct listener {
     struct tracking tracking;
     struct events_client events;
     uint64_t share_number; /* of the slots with which it began to subscribe (cluster/cluster_events.h); 0: none */
-    bool changing; /* its unanswered commands subscribe or unsubscribe */
-    bool defers;   /* pushes, until the slot `behind` has left */
+    bool changing;         /* its unanswered commands subscribe or unsubscribe */
+    bool defers;           /* pushes, until the slot `behind` has left */
     uint32_t behind;
     struct buffer deferred;
     bool lags; /* it is over the soft limit, since then */

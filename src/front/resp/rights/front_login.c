@@ -104,7 +104,9 @@ static uint32_t digest_of_logins(const struct known_user *user)
 {
     struct span passwords = user_line(user->text, USER_PASSWORDS);
     uint64_t own = users_password_is_of(user->all, user->name) ? load_u64(user->all->password_hash + 1) : 0;
-    return (uint32_t)hash_keyed((const uint64_t[2]){own, user_has_flag(user->text, "on")}, passwords.data, passwords.size) | 1;
+    return (uint32_t)hash_keyed((const uint64_t[2]){own, user_has_flag(user->text, "on")}, passwords.data,
+                                passwords.size) |
+           1;
 }
 
 static bool login_holds(struct connection *connection)

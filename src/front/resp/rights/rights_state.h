@@ -7,11 +7,11 @@
 
 /* Commands are named by their ordinal on the connection, since one that stalls is looked at several times. */
 struct login {
-    char *name;    /* NULL: "default" */
-    bool on_trial; /* the users were not confirmed when it gave the password of this hash */
-    bool carried;  /* from an earlier process */
-    uint32_t spared; /* a digest of how its user logs in, since this connection itself has changed that; or 0 */
-    char *hash;    /* see connection_password_hash; NULL: it has given no password */
+    char *name;       /* NULL: "default" */
+    bool on_trial;    /* the users were not confirmed when it gave the password of this hash */
+    bool carried;     /* from an earlier process */
+    uint32_t spared;  /* a digest of how its user logs in, since this connection itself has changed that; or 0 */
+    char *hash;       /* see connection_password_hash; NULL: it has given no password */
     uint64_t version; /* of the users by which the login was judged */
     uint64_t waiting_command, question; /* that command waits for the answer to that question, until then */
     int64_t until_ns;

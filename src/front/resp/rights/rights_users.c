@@ -130,8 +130,7 @@ bool rights_review(struct connection *connection)
     rights_bind(connection, user != NULL ? user : &rights->nobody);
     if (user == NULL) /* commands wait for the confirmation, which may bring the user; pushes do not */
         return !rights->users.confirmed && connection->listener == NULL;
-    return front_login_review(connection) &&
-           (!connection->caller.user->restricted || may_go_on(connection));
+    return front_login_review(connection) && (!connection->caller.user->restricted || may_go_on(connection));
 }
 
 void rights_review_all(struct front *front)

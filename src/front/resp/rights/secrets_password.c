@@ -314,8 +314,7 @@ static enum front_outcome password_stored(struct front_call *call)
 enum front_outcome password_route(struct front_call *call)
 {
     struct connection *connection = call->connection;
-    if (password_place(call) == 0 || has_stored_password(connection) ||
-        !front_config_is_valid(call))
+    if (password_place(call) == 0 || has_stored_password(connection) || !front_config_is_valid(call))
         return FRONT_PASSED;
     uint32_t group = 0;
     if (!errand_begin(connection, &group, 1))

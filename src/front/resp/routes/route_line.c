@@ -97,7 +97,7 @@ bool route_error_serial(struct span error, uint64_t *out)
     if (error.size <= word.size || memcmp(error.data, word.data, word.size) != 0)
         return false;
     struct span rest = span_from(error, word.size);
-    const uint8_t *end = memchr(rest.data, ' ', rest.size);
+    const uint8_t *end = memchr(rest.data, ' ', rest.size); /* NOLINT(clang-analyzer-core.NonNullParamChecker) */
     int64_t serial;
     if (end == NULL || !number_parse_i64(span_of(rest.data, (size_t)(end - rest.data)), &serial))
         return false;

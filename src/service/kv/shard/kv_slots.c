@@ -182,7 +182,7 @@ static struct mark *gather(const struct slot_cell *cell, struct heap *heap, stru
     for (uint32_t i = 0; cell->is_branch && i < FANOUT; i++)
         to = gather((const struct slot_cell *)cell->below + i, heap, to);
     if (!cell->is_branch && cell->keys > 0) {
-        memcpy(to, cell->below, cell->keys * sizeof *to);
+        memcpy(to, cell->below, cell->keys * sizeof *to); /* NOLINT(clang-analyzer-core.NonNullParamChecker) */
         to += cell->keys;
     }
     heap_free(heap, cell->below);

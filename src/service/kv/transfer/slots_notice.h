@@ -32,7 +32,7 @@ static inline void slots_notice_store(uint8_t out[SLOTS_NOTICE_SIZE], const stru
 
 static inline struct slots_notice slots_notice_load(const uint8_t bytes[SLOTS_NOTICE_SIZE])
 {
-    return (struct slots_notice){.news = (enum slots_news)bytes[12],
+    return (struct slots_notice){.news = (enum slots_news)bytes[12], /* NOLINT(*NullDereference) */
                                  .first_slot = load_u16(bytes),
                                  .end_slot = load_u16(bytes + 2),
                                  .transfer = load_u32(bytes + 4),
