@@ -67,6 +67,10 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 # -ffp-contract=off: a fused multiply-add would make services compute differently on different processors.
 add_compile_options(
   -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes -Wvla -ffp-contract=off)
+# The constants of an enumeration are used as plain integers, which C allows and C++ does not.
+if(CMAKE_C_COMPILER_ID STREQUAL Clang)
+  add_compile_options(-Wno-enum-float-conversion -Wno-enum-enum-conversion -Wno-enum-compare-conditional)
+endif()
 # Nobody replaces our functions at load time, so position-independent code may inline them too.
 add_compile_options(-fno-semantic-interposition)
 # A char is signed on x86-64 and unsigned on arm64. Replicas must compare and widen it alike.
