@@ -111,7 +111,7 @@ static bool reaches_quorum(const struct front *front, const struct node_group_st
         members++;
         reached += slot_map_reaches(front, &peer);
     }
-    const struct protocol *protocol = status->spec->protocol;
+    const struct protocol *protocol = group_protocol(status->spec);
     return reached >= (protocol->traits.quorum != NULL ? protocol->traits.quorum(members, status->spec->k) : 1);
 }
 
