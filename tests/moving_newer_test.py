@@ -351,6 +351,8 @@ class Shards(WithServers):
         self.at["b"](f"MIGRATE 127.0.0.1 {self.servers['a'].port} {{b}}3 0 60000")
         self.ends(process, 1, "Slots must not move", given=b"\n")
         self.ends(self.start("import", "--from", self.redis.url, "--replace"), 1, "Slots must not move")
+        for folder in self.folders:  # one that was saved in the second of the last write would make the choice unclear
+            Path(folder, "dump.rdb").unlink(missing_ok=True)
         self.ends(self.start("import", *self.folders, "--replace"), 1, "the same hash slots")
         self.at["new"]("CLUSTER MIGRATION IMPORT 7000 8000")
         until("the slots have moved", lambda: self.at["c"]("DBSIZE") == 0)

@@ -47,7 +47,7 @@ import time
 
 import redis
 
-from gateway_cluster import Process, Up, connect, run, status, works
+from gateway_cluster import Process, Up, connect, refused, run, status, works
 from support.program import PROGRAM, SOURCE
 from support.resp import Client, ask, talk
 from support.waiting import until
@@ -625,6 +625,8 @@ def an_id_was_given_twice(root: str, _protocol: str, _version: int) -> None:
                    "--join", f"127.0.0.1:{PORT}")
     try:
         wait_served("raft")
+        assert "`GROUP.EXPEL 20`" in refused(*node.arguments)
+        assert talk(PORT, "ACL SETUSER default -group.clients") == ["OK"]  # so that it cannot find out
         node.start()
         until("it serves", lambda: works(port))
         peers = json.loads(talk(port, "LOCKSTEP STATUS")[0])["peers"]

@@ -62,7 +62,8 @@ def build_release() -> str:
             options = ["-DCMAKE_BUILD_TYPE=Release", "-DCMAKE_C_FLAGS_RELEASE=-O0", "-DLOCKSTEP_TESTS=OFF"]
             subprocess.run(["cmake", "-S", source, "-B", build, "-G", "Ninja", *options], check=True,
                            stdout=subprocess.DEVNULL)
-        subprocess.run(["cmake", "--build", build, "--target", "lockstep"], check=True, stdout=subprocess.DEVNULL)
+        subprocess.run(["cmake", "--build", build, "--target", "lockstep", "lessons"], check=True,
+                       stdout=subprocess.DEVNULL)
     return os.path.join(build, "lockstep")
 
 
