@@ -253,7 +253,7 @@ static void read_all(struct world *world, struct process *const members[GROUPS])
     }
 }
 
-/* What a service holds beside its keys. It is good for nothing afterwards. */
+/* What a service holds beside its keys, and what it remembers of removed ones. It is good for nothing afterwards. */
 static size_t bytes_without_keys(struct kv *kv)
 {
     for (uint32_t db = 0; db < KV_ALL_DATABASES; db++) {
@@ -263,6 +263,7 @@ static size_t bytes_without_keys(struct kv *kv)
     }
     while (kv->garbage != NULL || kv->pool.garbage != NULL)
         kv_collect(kv, UINT32_MAX);
+    kv_gone_clear(kv);
     buffer_free(&kv->notices);
     buffer_free(&kv->read_keys);
     return heap_used(kv->heap);
