@@ -140,19 +140,40 @@ static enum broker_outcome open_link(struct broker *broker)
     return BROKER_DONE;
 }
 
-static struct span status(struct broker *broker)
+static void status_write(const struct broker *broker, uint8_t to[sizeof(struct broker_status)])
 {
     static const enum broker_row counted[] = {ROW_SESSIONS, ROW_CONNECTIONS, ROW_SUBSCRIBED,
                                               ROW_RETAINED, ROW_MESSAGES,    ROW_QUEUES};
-    struct buffer *words = broker_scratch(broker, SCRATCH_RECORD);
-    uint8_t *to = scratch_grow(words, sizeof(struct broker_status));
     for (size_t i = 0; i < sizeof counted / sizeof *counted; i++)
         to = wire_put_i64(to, (int64_t)items_count(&broker->rows[counted[i]]));
     to = wire_put_i64(to, (int64_t)broker_bytes(broker));
     for (size_t cause = 0; cause < BROKER_DROP_COUNT; cause++)
         to = wire_put_i64(to, broker->numbers.dropped[cause]);
     wire_put_i64(to, broker->numbers.last_connect);
+}
+
+static struct span status(struct broker *broker)
+{
+    struct buffer *words = broker_scratch(broker, SCRATCH_RECORD);
+    status_write(broker, scratch_grow(words, sizeof(struct broker_status)));
     return buffer_span(words);
+}
+
+static void reply_value(struct buffer *reply, struct span value)
+{
+    size_t start = reply->size;
+    if (reply_bulk(reply, value))
+        return;
+    reply->size = start;
+    (void)reply_append(reply, span_string(SERVICE_UNBUILT));
+}
+
+/* A front asks for this while it takes the events that an update is pushing, so it uses nothing of that update's. */
+static void read_status(const struct broker *broker, struct buffer *reply)
+{
+    uint8_t value[BROKER_ANSWER_HEAD_SIZE + sizeof(struct broker_status)] = {BROKER_DONE};
+    status_write(broker, value + BROKER_ANSWER_HEAD_SIZE);
+    reply_value(reply, span_of(value, sizeof value));
 }
 
 static int64_t first_deadline_ms(const struct broker *broker)
@@ -275,16 +296,12 @@ static void after_update(struct broker *broker, bool waits)
 
 static void answer(struct broker *broker, const struct result *result)
 {
-    struct buffer *value = broker_scratch(broker, SCRATCH_PUSH), *reply = broker->out->reply;
+    struct buffer *value = broker_scratch(broker, SCRATCH_PUSH);
     uint8_t *to = scratch_grow(value, BROKER_ANSWER_HEAD_SIZE);
-    size_t start = reply->size;
     *to = (uint8_t)result->outcome;
     wire_put_u32(to + 1, (uint32_t)result->done);
     scratch_add(value, result->added);
-    if (reply_bulk(reply, buffer_span(value)))
-        return;
-    reply->size = start;
-    (void)reply_append(reply, span_string(SERVICE_UNBUILT));
+    reply_value(broker->out->reply, buffer_span(value));
 }
 
 static void deliver(void *self, const struct delivery *delivery, struct service_out *out)
@@ -297,6 +314,10 @@ static void deliver(void *self, const struct delivery *delivery, struct service_
                                               : BROKER_OP_REFOUND;
     if (op != OP_TICK && (op < BROKER_OP_OPEN || op > last)) {
         (void)reply_error(out->reply, "ERR this group runs the MQTT broker; reach it through --mqtt-port");
+        return;
+    }
+    if (op == BROKER_OP_STATUS && delivery->read) {
+        read_status(broker, out->reply);
         return;
     }
     begin(broker, out, delivery->index, delivery->level);

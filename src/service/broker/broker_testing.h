@@ -107,9 +107,15 @@ static inline bool rig_listen(void *context, struct asker_id *out)
     return true;
 }
 
+/* It reads the status in the middle of the update, as a front may. */
 static inline void rig_push(void *context, const struct asker_id *to, struct span value)
 {
     struct rig *rig = context;
+    struct buffer status = {.heap = rig->outer_heap};
+    struct delivery read = {.read = true, .level = rig->delivery.level, .command.op = BROKER_OP_STATUS};
+    broker_service.deliver(rig->self, &read, &(struct service_out){.reply = &status});
+    assert_true(status.size > sizeof(struct broker_status));
+    buffer_free(&status);
     assert_int_equal(to->connection, rig->links[to->node].tie);
     rig->links[to->node].pushed_bytes += value.size;
     note_events(&rig->links[to->node], resp_bulk(value));
