@@ -222,8 +222,8 @@ endif()
 
 if(LOCKSTEP_FUZZ)
   lockstep_fuzz_targets(DIR fuzz DEPENDS lab host_real)
-  foreach(reader aof rdb_file requests rewrite unsupported) # of the program, which is no library
-    target_sources(import_fuzz PRIVATE src/tools/moving/${reader}.c)
+  foreach(reader moving/aof moving/rdb_file moving/rewrite moving/unsupported common/requests) # of the program, which is no library
+    target_sources(import_fuzz PRIVATE src/tools/${reader}.c)
   endforeach()
   foreach(part packed pieces_lost pieces_open pieces_read pieces_write secret watched)
     target_sources(pieces_fuzz PRIVATE src/tools/backup/pieces/${part}.c)

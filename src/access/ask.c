@@ -7,7 +7,7 @@
 #include "contract/command.h"
 #include "node/node_admission.h"
 #include "node/node_visits.h"
-#include "service/kv/kv_room.h"
+#include "service/kv/limits/kv_room.h"
 #include "service/kv/tx/tx_words.h"
 
 struct open_ask {

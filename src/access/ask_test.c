@@ -17,7 +17,7 @@
 #include "node/node_members.h"
 #include "node/node_tie.h"
 #include "service/commands.h"
-#include "service/kv/kv_room.h"
+#include "service/kv/limits/kv_room.h"
 #include "node/node_visits.h"
 
 enum { GROUP = 5, DOOR = 3 };

@@ -35,7 +35,7 @@ static inline bool await_is_deferred(struct span value)
  * command may be routed anew, or the error for one that has waited too long. */
 const char *await_refused(struct access *access, struct span refusal, const struct patience *patience);
 
-/* The size of the answer, if that is why its command was deferred (service/kv/kv_room.h); else 0. */
+/* The size of the answer, if that is why its command was deferred (service/kv/limits/kv_room.h); else 0. */
 uint64_t await_room_needed(struct span value);
 
 #endif

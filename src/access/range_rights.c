@@ -1,7 +1,7 @@
 /* Rights on ranges (range_rights.h). */
 #include "access/range_rights.h"
 
-#include "service/kv/kv_glob.h"
+#include "service/kv/call/kv_glob.h"
 #include "service/users/user_roles.h"
 
 struct range {

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "access/range_rights.h"
-#include "service/kv/kv_glob.h"
+#include "service/kv/call/kv_glob.h"
 #include "service/names/names.h"
 #include "service/users/user_roles.h"
 

@@ -2,7 +2,7 @@
  *
  * Whether a command fails must not depend on the member that executes it. So a node never tells its service how much
  * memory is free. It proposes a *grant*, which is an ordered command, and every member computes the same *bound* from
- * the grants in the log. service/kv/kv_bound.h has that half, and node/memory/node_grant.c decides what a node grants.
+ * the grants in the log. service/kv/limits/kv_bound.h has that half, and node/memory/node_grant.c decides what a node grants.
  */
 #ifndef LOCKSTEP_CONTRACT_MEMORY_H
 #define LOCKSTEP_CONTRACT_MEMORY_H
@@ -32,7 +32,7 @@ struct service_memory {
     /* These are local to the member, and change no answer. */
     uint64_t heap_max;        /* set by the node: a checkpoint is given up rather than pass it; 0: no limit */
     bool checkpoint_given_up; /* set by the service, until the checkpoint is ended */
-    uint64_t work;            /* steps of expensive commands (service/kv/kv_meter.h); the node sets it back */
+    uint64_t work;            /* steps of expensive commands (service/kv/limits/kv_meter.h); the node sets it back */
     uint64_t steps;           /* the same with reads, and never set back: the simulator lets them take time */
 };
 

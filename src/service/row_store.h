@@ -1,4 +1,4 @@
-/* The state of a service that is a few numbers and some rows of items (service/kv/items.h).
+/* The state of a service that is a few numbers and some rows of items (service/kv/store/items.h).
  *
  * Rows are ordered, know the rank of each item, and are copied in constant time. Such a service gets its checkpoints,
  * its digests and the bound on its memory (service/bound.h) from here. The store must be the first field of the
@@ -7,7 +7,7 @@
 #define LOCKSTEP_SERVICE_ROW_STORE_H
 
 #include "service/bound.h"
-#include "service/kv/items.h"
+#include "service/kv/store/items.h"
 #include "service/row_contents.h"
 
 enum {

@@ -7,8 +7,8 @@
 #include "base/escape.h"
 #include "service/broker/broker.h"
 #include "tools/cli.h"
-#include "tools/moving/moving.h"
-#include "tools/moving/remote.h"
+#include "tools/common/moving.h"
+#include "tools/common/remote.h"
 
 enum { CELL_SIZE = 256 };
 /* The places of a session's values in its reply. */

@@ -17,7 +17,7 @@
 #include "service/directory/directory_transfers.h"
 #include "service/directory/kv_groups_seats.h"
 #include "service/kv/kv.h"
-#include "service/kv/kv_bound.h"
+#include "service/kv/limits/kv_bound.h"
 #include "service/kv/shard/kv_shard_rules.h"
 #include "service/kv/shard/kv_shard_state.h"
 #include "service/topic/kv_topics.h"

@@ -8,11 +8,11 @@
  * freed. So the cost of a delivery is that of its command plus a constant. */
 #include "service/kv/kv.h"
 
-#include "service/kv/kv_answer.h"
-#include "service/kv/kv_bound.h"
-#include "service/kv/kv_call.h"
-#include "service/kv/kv_maxmemory.h"
-#include "service/kv/kv_meter.h"
+#include "service/kv/call/kv_answer.h"
+#include "service/kv/limits/kv_bound.h"
+#include "service/kv/call/kv_call.h"
+#include "service/kv/limits/kv_maxmemory.h"
+#include "service/kv/limits/kv_meter.h"
 #include "service/kv/kv_plain.h"
 #include "service/kv/kv_rules.h"
 #include "service/kv/listen/kv_listen.h"
@@ -22,7 +22,7 @@
 #include "service/kv/transfer/transfer.h"
 #include "service/kv/tx/tx.h"
 #include "service/kv/wait/kv_wait.h"
-#include "service/kv/kv_evict.h"
+#include "service/kv/limits/kv_evict.h"
 #include "service/kv/kv_futile.h"
 #include "service/users/kv_users.h"
 

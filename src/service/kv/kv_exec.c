@@ -14,8 +14,8 @@
  * Transactions do not nest. */
 #include "service/kv/kv_exec.h"
 
-#include "service/kv/kv_answer.h"
-#include "service/kv/kv_meter.h"
+#include "service/kv/call/kv_answer.h"
+#include "service/kv/limits/kv_meter.h"
 #include "service/kv/shard/kv_shard_rules.h"
 #include "service/kv/tx/tx_driven.h"
 

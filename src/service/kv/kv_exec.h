@@ -2,7 +2,7 @@
 #ifndef LOCKSTEP_SERVICE_KV_EXEC_H
 #define LOCKSTEP_SERVICE_KV_EXEC_H
 
-#include "service/kv/kv_call.h"
+#include "service/kv/call/kv_call.h"
 
 enum { KV_WATCHED_HEAD_SIZE = 12 };
 enum { KV_WATCHED_ABSENT_SHIFT = 50 }; /* this bit of a version marks an absent key */

@@ -1,8 +1,8 @@
 /* Whether a write would change nothing (kv_futile.h). */
 #include "service/kv/kv_futile.h"
 
-#include "service/kv/set/kv_set.h"
-#include "service/kv/zset/kv_zset.h"
+#include "service/kv/types/set/kv_set.h"
+#include "service/kv/types/zset/kv_zset.h"
 
 static bool has_members(struct kv_call *call, const struct kv_value *set)
 {

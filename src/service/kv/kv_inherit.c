@@ -1,7 +1,7 @@
 /* OP_INHERIT: what a new group takes over from `default`. Its arguments are whole commands. Every member's node sends
  * it at every start; only the first is executed, so that none undoes a later change. */
-#include "service/kv/kv_meter.h"
-#include "service/kv/kv_value.h"
+#include "service/kv/limits/kv_meter.h"
+#include "service/kv/call/kv_value.h"
 
 void kv_inherit(struct kv_call *call)
 {

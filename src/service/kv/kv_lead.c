@@ -1,5 +1,5 @@
 /* The lead of the agreed time (kv_lead.h). */
-#include "service/kv/kv_row.h"
+#include "service/kv/store/kv_row.h"
 
 static const char ROW[] = "lead";
 

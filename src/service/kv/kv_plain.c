@@ -1,7 +1,7 @@
 /* The short path of GET and SET (kv_plain.h). */
 #include "service/kv/kv_plain.h"
 
-#include "service/kv/kv_meter.h"
+#include "service/kv/limits/kv_meter.h"
 #include "service/kv/shard/kv_shard.h"
 
 /* Such a value fits the smallest room for an answer (kv_room.h), and such a command does not make its group busy. */

@@ -2,8 +2,8 @@
 #include "service/kv/kv_plain.h"
 
 #include "base/test_seed.h"
-#include "service/kv/kv_bound.h"
-#include "service/kv/kv_room.h"
+#include "service/kv/limits/kv_bound.h"
+#include "service/kv/limits/kv_room.h"
 #include "service/kv/kv_test.h"
 #include "service/kv/shard/kv_shard.h"
 

@@ -1,6 +1,6 @@
 /* Replicated settings (kv_setting.h). Those that were set are items of the own row "settings": name, decimal value. */
-#include "service/kv/kv_eviction_mark.h"
-#include "service/kv/kv_row.h"
+#include "service/kv/limits/kv_eviction_mark.h"
+#include "service/kv/store/kv_row.h"
 #include "service/users/kv_secrets.h"
 
 #define RECORD_ROW "settings-record"

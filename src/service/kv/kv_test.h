@@ -20,7 +20,7 @@
 #include "contract/command.h"
 #include "service/commands.h"
 #include "service/kv/kv.h"
-#include "service/kv/kv_call.h"
+#include "service/kv/call/kv_call.h"
 
 struct kv_test {
     struct group_spec spec;

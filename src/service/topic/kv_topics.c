@@ -2,7 +2,7 @@
 #include "service/topic/kv_topics.h"
 
 #include "service/directory/directory_bytes.h"
-#include "service/kv/kv_value.h"
+#include "service/kv/call/kv_value.h"
 
 static const char by_name[] = "topics", by_prefix[] = "topic prefixes";
 

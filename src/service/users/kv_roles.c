@@ -1,5 +1,5 @@
 /* OP_USERS_ROLES (user_roles.h). */
-#include "service/kv/kv_value.h"
+#include "service/kv/call/kv_value.h"
 #include "service/users/kv_users.h"
 #include "service/users/user_roles.h"
 

@@ -2,7 +2,7 @@
 #include "service/users/kv_secrets.h"
 
 #include "contract/level.h"
-#include "service/kv/kv_row.h"
+#include "service/kv/store/kv_row.h"
 
 #define PASSWORD_ROW "users-password"
 

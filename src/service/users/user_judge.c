@@ -1,5 +1,5 @@
 /* May a user give a command (user.h)? One selector must allow all of it: the command, each key, each channel. */
-#include "service/kv/kv_glob.h"
+#include "service/kv/call/kv_glob.h"
 #include "service/users/user.h"
 
 struct walk {

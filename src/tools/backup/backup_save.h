@@ -3,7 +3,7 @@
 #define LOCKSTEP_CLI_BACKUP_BACKUP_SAVE_H
 
 #include "tools/backup/series.h"
-#include "tools/moving/remote.h"
+#include "tools/common/remote.h"
 
 struct backup_wish {
     struct remote remote; /* for its options */

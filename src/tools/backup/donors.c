@@ -8,7 +8,7 @@
 #include "admin/node_view.h"
 #include "base/key_slot.h"
 #include "tools/backup/donors_ask.h"
-#include "tools/moving/remote.h"
+#include "tools/common/remote.h"
 #include "protocol/registry.h"
 
 enum offer_field {

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <uv.h>
 
-#include "tools/moving/remote.h"
+#include "tools/common/remote.h"
 
 enum { TIMEOUT_MS = 3000, REST_S = 5 };
 

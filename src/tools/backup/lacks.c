@@ -3,7 +3,7 @@
 
 #include "contract/text.h"
 #include "tools/backup/backup_time.h"
-#include "tools/moving/moving.h"
+#include "tools/common/moving.h"
 
 enum { NAMED_MAX = 6 };
 

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/error.h"
-#include "tools/moving/moving.h"
+#include "tools/common/moving.h"
 #include "contract/level.h"
 #include "protocol/consensus/paxos/paxos.h"
 #include "protocol/registry.h"

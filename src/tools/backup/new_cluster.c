@@ -11,7 +11,7 @@
 
 #include "tools/backup/partial_report.h"
 #include "tools/backup/settlement.h"
-#include "tools/up_data.h"
+#include "tools/up/up_data.h"
 #include "tools/words.h"
 #include "host/real/clock.h"
 #include "host/real/durable.h"

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "base/crc32c.h"
-#include "tools/moving/moving.h"
+#include "tools/common/moving.h"
 
 enum { AHEAD_SIZE = 16 << 10, STEP_SIZE = 8 << 20, MAGIC_SIZE = sizeof ARCHIVE_MAGIC - 1 };
 

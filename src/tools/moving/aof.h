@@ -10,7 +10,7 @@
 
 #include <limits.h>
 
-#include "tools/moving/requests.h"
+#include "tools/common/requests.h"
 
 /* How far some bytes have been read. More may be appended to them between calls. Begin with {0}. */
 struct aof_scan {

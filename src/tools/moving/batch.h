@@ -5,7 +5,7 @@
 #ifndef LOCKSTEP_CLI_MOVING_BATCH_H
 #define LOCKSTEP_CLI_MOVING_BATCH_H
 
-#include "tools/moving/remote.h"
+#include "tools/common/remote.h"
 
 #define BATCH_MARK "lockstep:import" /* in database 0 */
 

@@ -1,7 +1,7 @@
 /* The values of an export (export_value.h). */
 #include "tools/moving/export_value.h"
 
-#include "tools/moving/moving.h"
+#include "tools/common/moving.h"
 #include "service/kv/dump/rdb_pack.h"
 #include "service/kv/dump/rdb_queue.h"
 

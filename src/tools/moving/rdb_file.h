@@ -3,7 +3,7 @@
 #ifndef LOCKSTEP_CLI_MOVING_RDB_FILE_H
 #define LOCKSTEP_CLI_MOVING_RDB_FILE_H
 
-#include "tools/moving/moving.h"
+#include "tools/common/moving.h"
 #include "service/kv/dump/rdb_value.h"
 #include "service/kv/kv.h"
 

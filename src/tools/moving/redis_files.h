@@ -3,7 +3,7 @@
 #ifndef LOCKSTEP_CLI_MOVING_REDIS_FILES_H
 #define LOCKSTEP_CLI_MOVING_REDIS_FILES_H
 
-#include "tools/moving/moving.h"
+#include "tools/common/moving.h"
 
 struct redis_file {
     const char *name;

@@ -8,7 +8,7 @@
 #define LOCKSTEP_CLI_MOVING_REWRITE_H
 
 #include "base/number.h"
-#include "tools/moving/requests.h"
+#include "tools/common/requests.h"
 
 #define REWRITE_HOLD_MS INT64_C(16000000000000)
 

@@ -3,7 +3,7 @@
 #define LOCKSTEP_CLI_MOVING_UNSUPPORTED_H
 
 #include "base/map.h"
-#include "tools/moving/moving.h"
+#include "tools/common/moving.h"
 
 struct unsupported {
     bool skip; /* --skip-unsupported */

@@ -10,7 +10,7 @@
 #include "admin/cluster_link.h"
 #include "node/repair/repair_state.h"
 #include "node/repair/repair_torn.h"
-#include "tools/moving/moving.h"
+#include "tools/common/moving.h"
 #include "tools/shards/repair.h"
 
 enum { PATIENCE_S = 30, LOOK_US = 50000 };

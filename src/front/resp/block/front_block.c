@@ -8,7 +8,7 @@
 #include "front/resp/block/span_words.h"
 #include "front/resp/groups/front_group.h"
 #include "front/resp/core/front_text.h"
-#include "service/kv/kv_room.h"
+#include "service/kv/limits/kv_room.h"
 
 /* XREAD and XREADGROUP wait only with the option BLOCK. A name that looks like it costs a tie, no more. */
 static bool asks_to_wait(const struct front_call *call)

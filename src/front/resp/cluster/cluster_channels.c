@@ -1,7 +1,7 @@
 /* PUBSUB at a node that speaks only for itself (cluster.h). Clients of Redis Cluster add its replies up over the nodes,
  * so it counts only its own subscribers. */
 #include "front/resp/cluster/cluster.h"
-#include "service/kv/kv_glob.h"
+#include "service/kv/call/kv_glob.h"
 #include "service/kv/listen/kv_listen.h"
 
 static bool lists_names(uint16_t op)

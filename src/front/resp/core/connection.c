@@ -9,7 +9,7 @@
 #include "front/resp/core/resp_writer.h"
 #include "node/capabilities.h"
 #include "node/node_tie.h"
-#include "service/kv/kv_room.h"
+#include "service/kv/limits/kv_room.h"
 
 enum {
     SLOTS_MIN = 8,

@@ -277,7 +277,7 @@ bool front_may_submit(struct connection *connection, uint32_t group, bool read);
 bool front_is_admitted(struct connection *connection, uint32_t group, uint64_t size);
 /* It has handed one in: through the log, or as a read. */
 void front_submitted(struct connection *connection, uint32_t group, bool by_log);
-/* Writes the room for its answer (service/kv/kv_room.h) into an encoded command. */
+/* Writes the room for its answer (service/kv/limits/kv_room.h) into an encoded command. */
 void front_set_room(uint8_t *command, unsigned room);
 /* Frees the shared buffers that have grown large. */
 void front_shrink_scratch(struct front *front);

@@ -11,7 +11,7 @@
 #include "node/capabilities.h"
 #include "node/node_maxmemory.h"
 #include "node/node_members.h"
-#include "service/kv/kv_room.h"
+#include "service/kv/limits/kv_room.h"
 
 enum {
     REQUEST_COPIES = 3,           /* in its bundle, in the log, and in the message to the other nodes */

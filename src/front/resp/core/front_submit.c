@@ -5,7 +5,7 @@
 #include "front/resp/core/front_wrapper.h"
 #include "node/node_admission.h"
 #include "node/shard/shard_leaders.h"
-#include "service/kv/kv_room.h"
+#include "service/kv/limits/kv_room.h"
 
 /* ---- encoding ---- */
 

@@ -3,7 +3,7 @@
 #ifndef LOCKSTEP_FRONT_AUDIENCE_H
 #define LOCKSTEP_FRONT_AUDIENCE_H
 
-#include "service/kv/items.h"
+#include "service/kv/store/items.h"
 
 struct audience {
     struct items row;

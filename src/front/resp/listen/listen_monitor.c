@@ -8,7 +8,7 @@
 #include "front/resp/groups/front_group.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/core/front_wrapper.h"
-#include "service/kv/notice_flags.h"
+#include "service/kv/call/notice_flags.h"
 #include "service/kv/script/library_trial.h"
 
 enum front_outcome front_monitor(struct front_call *call)

@@ -8,7 +8,7 @@
 #include "front/resp/sentinel/sentinel.h"
 #include "front/resp/topics/topics.h"
 #include "node/node_members.h"
-#include "service/kv/kv_glob.h"
+#include "service/kv/call/kv_glob.h"
 
 /* A node that joins or leaves the cluster gets no messages of topics. */
 static bool would_miss(const struct front *front, unsigned kind, struct span name)

@@ -7,7 +7,7 @@
  *
  * Large writes of different connections add up too, in whichever groups. Each leaves a *claim* until it is answered,
  * and the next large write waits while the claims are more than the room. What no estimate shows, such as scripts and
- * the writes of other nodes, is left to each group (service/kv/kv_maxmemory.h). */
+ * the writes of other nodes, is left to each group (service/kv/limits/kv_maxmemory.h). */
 #ifndef LOCKSTEP_FRONT_GROWTH_H
 #define LOCKSTEP_FRONT_GROWTH_H
 

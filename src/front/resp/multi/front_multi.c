@@ -15,7 +15,7 @@
 #include "front/resp/multi/multi_state.h"
 #include "front/resp/shards/sharded.h"
 #include "front/resp/tx/tx.h"
-#include "service/kv/kv_room.h"
+#include "service/kv/limits/kv_room.h"
 
 static enum front_outcome answer(struct front_call *call, const char *text)
 {

@@ -7,7 +7,7 @@
 #include "front/resp/groups/front_group.h"
 #include "front/resp/shards/sharded.h"
 #include "service/kv/kv_exec.h"
-#include "service/kv/kv_value.h"
+#include "service/kv/call/kv_value.h"
 
 enum { OWNER_SIZE = 12 };
 /* In the place of an owner: the key was absent, and the other bits are the number that the next new group would get. */

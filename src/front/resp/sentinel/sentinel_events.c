@@ -7,7 +7,7 @@
 #include "front/resp/core/front_text.h"
 #include "front/resp/sentinel/sentinel.h"
 #include "front/resp/sentinel/sentinel_state.h"
-#include "service/kv/kv_glob.h"
+#include "service/kv/call/kv_glob.h"
 
 /* ---- subscriptions ---- */
 

@@ -69,7 +69,7 @@ void cluster_settings_turn(struct front *front);
 int64_t cluster_settings_next_ns(const struct front *front);
 /* False while this node's maxmemory may not be the cluster's. */
 bool cluster_settings_allow_eviction(const struct front *front);
-/* Are keys to be evicted when the memory is full, if there is no maxmemory? (service/kv/kv_eviction_mark.h) */
+/* Are keys to be evicted when the memory is full, if there is no maxmemory? (service/kv/limits/kv_eviction_mark.h) */
 bool cluster_settings_make_a_cache(const struct front *front);
 /* May the users that this node's options name become those of a cluster that has none? */
 bool cluster_settings_allow_users(struct front *front);

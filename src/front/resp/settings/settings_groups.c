@@ -11,7 +11,7 @@
 #include "front/resp/shards/all_shards.h"
 #include "node/node_balance.h"
 #include "node/node_members.h"
-#include "service/kv/kv_eviction_mark.h"
+#include "service/kv/limits/kv_eviction_mark.h"
 
 static const int64_t AGAIN_NS = 200 * NS_PER_MS, PATIENCE_NS = 400 * NS_PER_MS, SWEEP_NS = 5 * NS_PER_S;
 

@@ -14,7 +14,7 @@
 #include "base/time.h"
 #include "front/resp/tx/coordinator.h"
 #include "front/resp/tx/tx_state.h"
-#include "service/kv/kv_room.h"
+#include "service/kv/limits/kv_room.h"
 
 enum {
     COMMANDS_MAX = 8192,   /* of a batch with riders, */

@@ -23,7 +23,7 @@
 #include "node/node_shards.h"
 #include "node/node_tie.h"
 #include "service/kv/kv_exec.h"
-#include "service/kv/kv_room.h"
+#include "service/kv/limits/kv_room.h"
 #include "service/kv/tx/tx_driven.h"
 
 /* The `key_slot` of a request whose script needs keys of several shards. */

@@ -5,7 +5,7 @@
 #include "front/resp/shards/shards_rules.h"
 #include "front/resp/tx/tx_loans.h"
 #include "node/shard/shard_leaders.h"
-#include "service/kv/kv_room.h"
+#include "service/kv/limits/kv_room.h"
 #include "service/kv/once/kv_once.h"
 
 enum { TIMEOUTS_BEHIND_TRANSFERS_MAX = 8 };

@@ -4,10 +4,10 @@
 
 #include "service/kv/dump/rdb_queue.h"
 #include "service/kv/dump/rdb_stream.h"
-#include "service/kv/hash/kv_hash.h"
-#include "service/kv/kv_answer.h"
-#include "service/kv/set/kv_set.h"
-#include "service/kv/zset/kv_zset.h"
+#include "service/kv/types/hash/kv_hash.h"
+#include "service/kv/call/kv_answer.h"
+#include "service/kv/types/set/kv_set.h"
+#include "service/kv/types/zset/kv_zset.h"
 
 enum { DUMP_BYTES_MAX = 1 << 30 };
 #define ERROR_TOO_LARGE_TO_DUMP "ERR value is too large for DUMP: the limit is 1 GiB"

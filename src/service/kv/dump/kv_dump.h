@@ -3,7 +3,7 @@
 #define LOCKSTEP_SERVICE_KV_DUMP_H
 
 #include "service/kv/dump/rdb.h"
-#include "service/kv/kv_call.h"
+#include "service/kv/call/kv_call.h"
 
 /* As rdb_open_payload, but only for the versions that the group's level allows. */
 bool kv_dump_open(const struct kv *kv, struct span payload, struct rdb_reader *out);

@@ -3,12 +3,12 @@
 #include "service/kv/dump/kv_dump.h"
 #include "service/kv/dump/rdb_foreign.h"
 #include "service/kv/dump/rdb_queue.h"
-#include "service/kv/hash/kv_hash.h"
-#include "service/kv/kv_use.h"
-#include "service/kv/list/kv_list.h"
+#include "service/kv/types/hash/kv_hash.h"
+#include "service/kv/store/kv_use.h"
+#include "service/kv/types/list/kv_list.h"
 #include "service/kv/route/kv_route.h"
-#include "service/kv/set/kv_set.h"
-#include "service/kv/zset/kv_zset.h"
+#include "service/kv/types/set/kv_set.h"
+#include "service/kv/types/zset/kv_zset.h"
 
 /* A short payload can stand for much: what is unpacked and what is built is counted. */
 enum { WORK_BYTES_MAX = 1 << 30, PART_BYTES = 64, WORK_BYTES_A_STEP = 8 };

@@ -5,7 +5,7 @@
 #include "base/heap_growth.h"
 #include "service/kv/dump/kv_dump.h"
 #include "service/kv/dump/rdb_queue.h"
-#include "service/kv/kv_value.h"
+#include "service/kv/call/kv_value.h"
 #include "service/kv/script/script.h"
 
 enum { HEAD_SIZE = 8, FREED_PIECE = 1 << 20 };

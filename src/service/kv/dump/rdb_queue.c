@@ -1,7 +1,7 @@
 /* Queues in payloads (rdb_queue.h). */
 #include "service/kv/dump/rdb_queue.h"
 
-#include "service/kv/queue/kv_queue.h"
+#include "service/kv/types/queue/kv_queue.h"
 
 enum { LEASE_NONE, LEASE_OF_LIVE, LEASE_OF_DEAD };
 

@@ -5,8 +5,8 @@
 #define LOCKSTEP_SERVICE_KV_DUMP_RDB_VALUE_H
 
 #include "service/kv/dump/rdb.h"
-#include "service/kv/kv_entry.h"
-#include "service/kv/stream/kv_stream.h"
+#include "service/kv/store/kv_entry.h"
+#include "service/kv/types/stream/kv_stream.h"
 
 enum rdb_part_kind {
     PART_STRING,  /* name: all of it */

@@ -10,7 +10,7 @@
 #ifndef LOCKSTEP_SERVICE_KV_LISTEN_H
 #define LOCKSTEP_SERVICE_KV_LISTEN_H
 
-#include "service/kv/kv_value.h"
+#include "service/kv/call/kv_value.h"
 
 /* The row of the topics of that kind. */
 struct kv_value kv_listen_topics(struct kv *kv, enum topic_kind kind);

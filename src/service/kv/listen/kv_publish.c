@@ -1,5 +1,5 @@
 /* PUBLISH, SPUBLISH and PUBSUB (kv_listen.h). */
-#include "service/kv/kv_glob.h"
+#include "service/kv/call/kv_glob.h"
 #include "service/kv/listen/kv_listen.h"
 #include "service/kv/route/kv_spool.h"
 #include "service/topic/kv_topics.h"

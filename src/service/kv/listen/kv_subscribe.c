@@ -1,10 +1,10 @@
 /* SUBSCRIBE, PSUBSCRIBE, SSUBSCRIBE and their opposites (kv_listen.h). */
 #include "base/compare.h"
-#include "service/kv/kv_answer.h"
-#include "service/kv/kv_bound.h"
+#include "service/kv/call/kv_answer.h"
+#include "service/kv/limits/kv_bound.h"
 #include "contract/level.h"
-#include "service/kv/kv_meter.h"
-#include "service/kv/kv_row.h"
+#include "service/kv/limits/kv_meter.h"
+#include "service/kv/store/kv_row.h"
 #include "service/kv/listen/kv_listen.h"
 
 enum { SUBSCRIPTION_HEAD_SIZE = 13, SUBSCRIPTION_ROOM = 64 /* in the heap, beside the name */ };

@@ -2,7 +2,7 @@
 #include "service/kv/lock/kv_lease.h"
 
 #include "base/panic.h"
-#include "service/kv/kv_row.h"
+#include "service/kv/store/kv_row.h"
 #include "service/kv/transfer/transfer.h"
 #include "service/kv/wait/kv_wait.h"
 

@@ -18,7 +18,7 @@
 #ifndef LOCKSTEP_SERVICE_KV_LEASE_H
 #define LOCKSTEP_SERVICE_KV_LEASE_H
 
-#include "service/kv/kv_value.h"
+#include "service/kv/call/kv_value.h"
 #include "service/kv/lock/kv_lock.h"
 
 enum { LOCK_NAME_SIZE_MAX = 1024, LOCK_VALUE_SIZE_MAX = 4096, LOCK_KEY_HEAD_SIZE = 6 };

@@ -1,5 +1,5 @@
 /* The commands LOCK.…, and how their lines are served (kv_lock.h). */
-#include "service/kv/kv_answer.h"
+#include "service/kv/call/kv_answer.h"
 #include "service/kv/lock/kv_lease.h"
 #include "service/kv/wait/kv_waiter.h"
 

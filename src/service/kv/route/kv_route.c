@@ -3,10 +3,10 @@
 
 #include "base/compare.h"
 #include "proto/mqtt/mqtt_packet.h"
-#include "service/kv/kv_row.h"
-#include "service/kv/queue/kv_queue.h"
+#include "service/kv/store/kv_row.h"
+#include "service/kv/types/queue/kv_queue.h"
 #include "service/kv/route/kv_spool.h"
-#include "service/kv/stream/kv_stream_call.h"
+#include "service/kv/types/stream/kv_stream_call.h"
 #include "service/topic/kv_topics.h"
 
 enum { RECORD_HEAD_SIZE = 3, RECORD_SIZE_MAX = RECORD_HEAD_SIZE + 4 * (ARGUMENT_HEADER_SIZE + ROUTE_WORD_SIZE_MAX) };

@@ -4,8 +4,8 @@
 #include "base/compare.h"
 #include "base/crc32c.h"
 #include "service/directory/directory_borders.h"
-#include "service/kv/kv_meter.h"
-#include "service/kv/kv_row.h"
+#include "service/kv/limits/kv_meter.h"
+#include "service/kv/store/kv_row.h"
 #include "service/kv/route/kv_route.h"
 
 enum {

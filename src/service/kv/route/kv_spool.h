@@ -12,7 +12,7 @@
 #ifndef LOCKSTEP_SERVICE_KV_SPOOL_H
 #define LOCKSTEP_SERVICE_KV_SPOOL_H
 
-#include "service/kv/kv_call.h"
+#include "service/kv/call/kv_call.h"
 
 /* The serials of messages from MQTT are higher. */
 #define SPOOL_SERIAL_LIMIT (UINT64_C(1) << 52)

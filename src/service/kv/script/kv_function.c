@@ -4,8 +4,8 @@
  *   "functions"            name in lower case -> u8 enum script_flag, its library's name
  *   "library functions"    library's name, 0, function's name -> u8 flags, u8 1 if it has a description, that */
 #include "service/kv/dump/kv_dump.h"
-#include "service/kv/kv_answer.h"
-#include "service/kv/kv_glob.h"
+#include "service/kv/call/kv_answer.h"
+#include "service/kv/call/kv_glob.h"
 #include "service/kv/script/library_trial.h"
 #include "service/kv/script/script.h"
 

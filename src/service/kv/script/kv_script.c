@@ -3,7 +3,7 @@
  *   "loaded scripts"      SHA-1 -> source, of SCRIPT LOAD
  *   "evaluated scripts"   the same, of those that came by EVAL alone
  *   "evaluated order"     their SHA-1s as keys, oldest first; at most EVALUATED_MAX */
-#include "service/kv/kv_meter.h"
+#include "service/kv/limits/kv_meter.h"
 #include "service/kv/script/script.h"
 
 static const char LOADED[] = SCRIPT_LOADED, EVALUATED[] = SCRIPT_EVALUATED, ORDER[] = "evaluated order";

@@ -4,7 +4,7 @@
 #define LOCKSTEP_SERVICE_KV_SCRIPT_H
 
 #include "service/directory/directory_borders.h"
-#include "service/kv/kv_value.h"
+#include "service/kv/call/kv_value.h"
 #include "service/kv/script/script_hooks.h"
 #include "service/kv/script/script_machine.h"
 #include "service/kv/shard/key_common.h"

@@ -1,6 +1,6 @@
 /* Members compare what their scripts wrote (script_audit.h). */
-#include "service/kv/kv_evict.h"
-#include "service/kv/kv_value.h"
+#include "service/kv/limits/kv_evict.h"
+#include "service/kv/call/kv_value.h"
 
 static const char ROW[] = "script writes";
 enum { NOTE_SIZE = 16, WITNESSES_MAX = 64 };

@@ -1,8 +1,8 @@
 /* redis.call: a command from inside a script. It is laid out in the scratch buffer; its answer stands for a moment
  * where the script's will. No budget ends a script while the command runs. */
 #include "base/crc32c.h"
-#include "service/kv/kv_answer.h"
-#include "service/kv/kv_meter.h"
+#include "service/kv/call/kv_answer.h"
+#include "service/kv/limits/kv_meter.h"
 #include "service/kv/kv_rules.h"
 #include "service/kv/route/kv_spool.h"
 #include "service/kv/script/script.h"

@@ -2,7 +2,7 @@
 #ifndef LOCKSTEP_SERVICE_KV_SCRIPT_SCRIPT_ROWS_H
 #define LOCKSTEP_SERVICE_KV_SCRIPT_SCRIPT_ROWS_H
 
-#include "service/kv/items.h"
+#include "service/kv/store/items.h"
 
 #define SCRIPT_LOADED "loaded scripts"
 #define SCRIPT_EVALUATED "evaluated scripts"

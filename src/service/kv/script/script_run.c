@@ -1,8 +1,8 @@
 /* From a command to the machine and back: arguments, flags, budgets, errors. */
 #include "contract/text.h"
-#include "service/kv/kv_answer.h"
+#include "service/kv/call/kv_answer.h"
 #include "contract/level.h"
-#include "service/kv/kv_meter.h"
+#include "service/kv/limits/kv_meter.h"
 #include "service/kv/script/script.h"
 #include "service/kv/shard/kv_shard.h"
 #include "service/kv/tx/tx_driven.h"

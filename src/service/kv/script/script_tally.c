@@ -1,7 +1,7 @@
 /* Counting the commands of a script. The error that becomes its answer is counted as that, and so not here. */
 #include "base/escape.h"
 #include "contract/text.h"
-#include "service/kv/kv_answer.h"
+#include "service/kv/call/kv_answer.h"
 #include "service/kv/script/script.h"
 
 static void count_error(const struct script *script)

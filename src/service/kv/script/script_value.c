@@ -1,7 +1,7 @@
 /* Answers of commands as values of Lua, and a script's value as its answer. */
 #include "base/panic.h"
 #include "contract/reply_read.h"
-#include "service/kv/kv_answer.h"
+#include "service/kv/call/kv_answer.h"
 #include "service/kv/script/script.h"
 
 enum { DEPTH_MAX = 1000, STACK_PER_DEPTH = 8 };

@@ -6,8 +6,8 @@
 
 #include "contract/text.h"
 #include "service/directory/directory_keys.h"
-#include "service/kv/kv_answer.h"
-#include "service/kv/kv_row.h"
+#include "service/kv/call/kv_answer.h"
+#include "service/kv/store/kv_row.h"
 #include "service/kv/shard/kv_shard_rules.h"
 #include "service/kv/transfer/transfer.h"
 #include "service/kv/transfer/transfer_rules.h"

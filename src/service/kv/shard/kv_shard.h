@@ -32,7 +32,7 @@
 #ifndef LOCKSTEP_SERVICE_KV_SHARD_KV_SHARD_H
 #define LOCKSTEP_SERVICE_KV_SHARD_KV_SHARD_H
 
-#include "service/kv/kv_call.h"
+#include "service/kv/call/kv_call.h"
 #include "service/kv/shard/kv_scope.h"
 #include "service/kv/shard/kv_shard_state.h"
 

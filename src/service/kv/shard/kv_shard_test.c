@@ -2,7 +2,7 @@
  *
  * The keys b and c have slots below that, and a and d above. */
 #include "service/directory/directory.h"
-#include "service/kv/kv_evict.h"
+#include "service/kv/limits/kv_evict.h"
 #include "service/kv/kv_exec.h"
 #include "service/kv/shard/kv_shard.h"
 #include "service/kv/shard/kv_shard_rules.h"

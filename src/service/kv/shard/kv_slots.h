@@ -7,7 +7,7 @@
 #ifndef LOCKSTEP_SERVICE_KV_SHARD_KV_SLOTS_H
 #define LOCKSTEP_SERVICE_KV_SHARD_KV_SLOTS_H
 
-#include "service/kv/kv_table.h"
+#include "service/kv/store/kv_table.h"
 
 struct kv;
 

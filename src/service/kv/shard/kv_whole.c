@@ -1,5 +1,5 @@
 /* Commands without keys in a shard (kv_shard.h). */
-#include "service/kv/kv_answer.h"
+#include "service/kv/call/kv_answer.h"
 #include "service/kv/shard/kv_shard.h"
 #include "service/kv/transfer/transfer.h"
 

@@ -39,7 +39,7 @@
 #ifndef LOCKSTEP_SERVICE_KV_TRANSFER_TRANSFER_H
 #define LOCKSTEP_SERVICE_KV_TRANSFER_TRANSFER_H
 
-#include "service/kv/kv_call.h"
+#include "service/kv/call/kv_call.h"
 
 /* For kv_shard_load. */
 void transfer_load(struct kv *kv);

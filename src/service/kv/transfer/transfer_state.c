@@ -1,6 +1,6 @@
 /* The state of a transfer in its rows, and what the steps of both sides share (transfer_internal.h). */
-#include "service/kv/kv_answer.h"
-#include "service/kv/kv_meter.h"
+#include "service/kv/call/kv_answer.h"
+#include "service/kv/limits/kv_meter.h"
 #include "service/kv/lock/kv_lock.h"
 #include "service/kv/once/kv_once_move.h"
 #include "service/kv/shard/kv_shard.h"

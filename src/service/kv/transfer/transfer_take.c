@@ -1,7 +1,7 @@
 /* The receiver's steps (transfer.h). */
 #include "base/crc32c.h"
 #include "base/panic.h"
-#include "service/kv/kv_bound.h"
+#include "service/kv/limits/kv_bound.h"
 #include "service/kv/lock/kv_lock.h"
 #include "service/kv/transfer/transfer_internal.h"
 

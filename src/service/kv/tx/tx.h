@@ -28,7 +28,7 @@
 #define LOCKSTEP_SERVICE_KV_TX_H
 
 #include "service/directory/directory_keys.h"
-#include "service/kv/kv_call.h"
+#include "service/kv/call/kv_call.h"
 
 /* Leases and the patience of who waits are looked after at the multiples of this. */
 enum { TX_SWEEP_MS = 250 };

@@ -7,8 +7,8 @@
  * would only wait for each other, and would do so on every member. */
 #include "base/number.h"
 #include "base/panic.h"
-#include "service/kv/kv_answer.h"
-#include "service/kv/kv_meter.h"
+#include "service/kv/call/kv_answer.h"
+#include "service/kv/limits/kv_meter.h"
 #include "service/kv/tx/tx_internal.h"
 
 enum { KEY_ROOM = 512 }; /* for the entry of a key and for its lock, beside the bytes of its command */

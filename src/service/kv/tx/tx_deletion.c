@@ -7,8 +7,8 @@
  *
  * The answers are counted when the keys are locked, since nobody can change those until the part ends. */
 #include "base/panic.h"
-#include "service/kv/kv_answer.h"
-#include "service/kv/kv_meter.h"
+#include "service/kv/call/kv_answer.h"
+#include "service/kv/limits/kv_meter.h"
 #include "service/kv/tx/tx_internal.h"
 
 /* A step that names less fits into the least scratch memory that a node grants. */

@@ -7,7 +7,7 @@
  * (wait-die with patience; Rosenkrantz, Stearns and Lewis, TODS 1978). Every cycle has such an edge. */
 #include "base/panic.h"
 #include "service/directory/directory_keys.h"
-#include "service/kv/kv_answer.h"
+#include "service/kv/call/kv_answer.h"
 #include "service/kv/shard/kv_shard.h"
 #include "service/kv/tx/tx_driven.h"
 #include "service/kv/tx/tx_internal.h"

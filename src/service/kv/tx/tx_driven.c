@@ -3,7 +3,7 @@
  *   tx times   a driven part's began_ms (8), id */
 #include "service/kv/tx/tx_driven.h"
 
-#include "service/kv/kv_answer.h"
+#include "service/kv/call/kv_answer.h"
 #include "service/kv/kv_exec.h"
 #include "service/kv/shard/kv_shard.h"
 #include "service/kv/tx/tx_ablation.h"

@@ -4,8 +4,8 @@
 #include "base/panic.h"
 #include "service/kv/dump/kv_dump.h"
 #include "service/kv/dump/rdb_queue.h"
-#include "service/kv/kv_meter.h"
-#include "service/kv/queue/kv_queue.h"
+#include "service/kv/limits/kv_meter.h"
+#include "service/kv/types/queue/kv_queue.h"
 
 enum { DEPTH_FIRST = 4, DEPTH_FACTOR = 8, DEPTH_MAX = 256 }; /* a greater depth asks for the whole queue */
 #define EXCERPT_MARK (UINT64_C(1) << 63)                     /* no deadline has this value */

@@ -11,7 +11,7 @@
  * The note is the item "exclusive" of the marks: the holder's id, u16 flushed, and a byte for each place. The row
  * "tx postponed" has whole commands, under their numbers (8). */
 #include "base/panic.h"
-#include "service/kv/kv_answer.h"
+#include "service/kv/call/kv_answer.h"
 #include "service/kv/kv_exec.h"
 #include "service/kv/shard/kv_shard.h"
 #include "service/kv/transfer/transfer.h"

@@ -1,6 +1,6 @@
 /* Who must wait for a transaction (tx.h). A command that must is deferred: its front hands it in again under TX_AWAIT,
  * with its connection, so that it can be held (tx_detain.c). */
-#include "service/kv/kv_answer.h"
+#include "service/kv/call/kv_answer.h"
 #include "service/kv/kv_exec.h"
 #include "service/kv/shard/kv_shard.h"
 #include "service/kv/tx/tx_ablation.h"

@@ -18,7 +18,7 @@
 #ifndef LOCKSTEP_SERVICE_KV_TX_INTERNAL_H
 #define LOCKSTEP_SERVICE_KV_TX_INTERNAL_H
 
-#include "service/kv/kv_row.h"
+#include "service/kv/store/kv_row.h"
 #include "service/kv/tx/tx.h"
 
 #define TX_PARTS "tx parts"

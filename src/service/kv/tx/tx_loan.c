@@ -2,7 +2,7 @@
 #include "service/kv/tx/tx_loan.h"
 
 #include "base/compare.h"
-#include "service/kv/kv_meter.h"
+#include "service/kv/limits/kv_meter.h"
 
 /* For larger inputs it is worth one more step to find the shard that has most of them. */
 enum { KEPT_BYTES_MIN = 16 << 10 };

@@ -1,8 +1,8 @@
 /* Excerpts of lists, sorted sets and sets (tx_loan.h). */
-#include "service/kv/list/kv_list.h"
-#include "service/kv/set/kv_set.h"
+#include "service/kv/types/list/kv_list.h"
+#include "service/kv/types/set/kv_set.h"
 #include "service/kv/tx/tx_loan.h"
-#include "service/kv/zset/kv_zset.h"
+#include "service/kv/types/zset/kv_zset.h"
 
 static bool has_room_for(const struct kv_value *excerpt, struct span member)
 {

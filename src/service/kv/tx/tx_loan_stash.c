@@ -4,8 +4,8 @@
  * receiver therefore appends each piece to a string, and moves the items that are complete from there to a row. */
 #include "base/compare.h"
 #include "base/panic.h"
-#include "service/kv/kv_answer.h"
-#include "service/kv/kv_meter.h"
+#include "service/kv/call/kv_answer.h"
+#include "service/kv/limits/kv_meter.h"
 #include "service/kv/tx/tx_loan.h"
 
 static const char STASHES[] = "tx stashes";

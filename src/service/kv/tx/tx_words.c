@@ -4,7 +4,7 @@
 #include <endian.h>
 
 #include "base/crc32c.h"
-#include "service/kv/kv_call.h"
+#include "service/kv/call/kv_call.h"
 
 bool tx_id_equal(struct tx_id one, struct tx_id other)
 {

@@ -1,9 +1,9 @@
 /* KEY_READY (kv_ready.h). */
 #include "service/kv/wait/kv_ready.h"
 
-#include "service/kv/stream/kv_stream_call.h"
+#include "service/kv/types/stream/kv_stream_call.h"
 #include "service/kv/wait/kv_waiter.h"
-#include "service/kv/zset/kv_zset.h"
+#include "service/kv/types/zset/kv_zset.h"
 
 static bool has_entry_after(const struct items *stream, struct stream_id id)
 {

@@ -5,9 +5,9 @@
  * round of that takes a waiter away, and it ends. */
 #include "base/panic.h"
 #include "service/directory/directory_keys.h"
-#include "service/kv/kv_answer.h"
+#include "service/kv/call/kv_answer.h"
 #include "contract/level.h"
-#include "service/kv/kv_room.h"
+#include "service/kv/limits/kv_room.h"
 #include "service/kv/lock/kv_lock.h"
 #include "service/kv/shard/kv_shard.h"
 #include "service/kv/tx/tx.h"

@@ -11,7 +11,7 @@
 #ifndef LOCKSTEP_SERVICE_KV_WAIT_H
 #define LOCKSTEP_SERVICE_KV_WAIT_H
 
-#include "service/kv/kv_value.h"
+#include "service/kv/call/kv_value.h"
 
 struct kv_wait {
     struct span keys; /* call->rest as it was before the first key */

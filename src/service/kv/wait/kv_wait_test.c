@@ -1,5 +1,5 @@
 /* Waiters: against a model that looks at all of them for everything, and one by one. */
-#include "service/kv/kv_use.h"
+#include "service/kv/store/kv_use.h"
 #include "service/kv/wait/kv_ready.h"
 #include "service/kv/wait/kv_wait_test.h"
 

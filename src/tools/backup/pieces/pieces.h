@@ -28,7 +28,7 @@
 #include <limits.h>
 
 #include "base/erasure.h"
-#include "tools/moving/moving.h"
+#include "tools/common/moving.h"
 
 #define PIECE_MAGIC "LKPIECES"
 enum { PIECE_MAGIC_SIZE = 8, PIECE_HEAD_SIZE = 64, BLOCK_HEAD_SIZE = 24, STRIPE_SIZE_MAX = 512 << 10 };

@@ -2,7 +2,7 @@
 #define _GNU_SOURCE /* memmem */
 #include "tools/backup/store/address.h"
 
-#include "tools/moving/moving.h"
+#include "tools/common/moving.h"
 
 enum { SECRET_SIZE_MIN = 4 }; /* a shorter value would be found inside ordinary words */
 

@@ -10,7 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "tools/moving/moving.h"
+#include "tools/common/moving.h"
 
 static void require(bool done, const char *what)
 {

@@ -9,7 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "tools/moving/moving.h"
+#include "tools/common/moving.h"
 
 enum { DESCRIPTORS_MAX = 4 };
 

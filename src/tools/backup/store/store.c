@@ -7,7 +7,7 @@
 #include "host/real/clock.h"
 #include "tools/backup/store/child.h"
 #include "tools/backup/store/store_internal.h"
-#include "tools/moving/remote.h"
+#include "tools/common/remote.h"
 
 #define CLAIM "lockstep-writer-"
 #define FLOOR "lockstep-first-"

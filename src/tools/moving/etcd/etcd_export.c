@@ -7,7 +7,7 @@
 #include "proto/import.pb-c.h"
 #include "tools/moving/etcd/etcd_pages.h"
 #include "tools/moving/etcd/etcd_target.h"
-#include "tools/moving/moving.h"
+#include "tools/common/moving.h"
 
 enum { TXN_PUTS = 128, TXN_BYTES = 1 << 20 }; /* within etcd's default limits */
 

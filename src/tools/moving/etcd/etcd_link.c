@@ -5,7 +5,7 @@
 
 #include "admin/addresses.h"
 #include "base/time.h"
-#include "tools/moving/moving.h"
+#include "tools/common/moving.h"
 #include "proto/admin.pb-c.h"
 
 enum { PAUSE_MS = 100 };

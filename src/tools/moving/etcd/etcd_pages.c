@@ -2,7 +2,7 @@
 #include "tools/moving/etcd/etcd_pages.h"
 
 #include "tools/moving/etcd/etcd_target.h"
-#include "tools/moving/moving.h"
+#include "tools/common/moving.h"
 
 enum { PAGE_KEYS_FIRST = 128, PAGE_KEYS_MAX = 1 << 16, PAGE_BYTES = 8 << 20 };
 

@@ -2,7 +2,7 @@
 #include "tools/moving/etcd/etcd_target.h"
 
 #include "admin/addresses.h"
-#include "tools/moving/moving.h"
+#include "tools/common/moving.h"
 #include "proto/import.pb-c.h"
 
 enum { LOAD_BYTES = 1 << 20, FRAMING_BYTES = 8 };

@@ -11,7 +11,7 @@
 #include "admin/cluster.h"
 #include "base/error.h"
 #include "base/number.h"
-#include "tools/moving/moving.h"
+#include "tools/common/moving.h"
 #include "host/real/socket.h"
 
 enum { CONNECT_MS = 5000, PREFIX_SIZE = 5, WINDOW_BYTES = 16 << 20, READ_BYTES = 256 << 10 };

@@ -1,0 +1,170 @@
+/* The blocks of a row of items; for items*.c only.
+ *
+ * A B+-tree whose branches count what is below each child, with counted references and copying along the path of a
+ * write (Rodeh, "B-trees, shadowing, and clones", ACM TOS 2008). No node is empty, and all leaves are equally deep.
+ *
+ *     leaf = struct item_leaf | u16 offset of each item | items | u64 label
+ *     item = size of the key (LEB128), key, value
+ *
+ * A leaf is over LEAF_BYTES only if it has one item. One that lodges has no room for a label.
+ *
+ * A search should not visit the children that it passes over, since each visit misses the cache. So a branch has eight
+ * bytes of each child's first key. Where those keys all begin alike, as paths do, it stores that *stem* once, and the
+ * eight bytes are those behind it. A key that ends before them is taken to go on with zeros. */
+#ifndef LOCKSTEP_SERVICE_KV_ITEMS_NODE_H
+#define LOCKSTEP_SERVICE_KV_ITEMS_NODE_H
+
+#include "service/kv/store/items.h"
+
+enum {
+    LEAF_BYTES = 1500,
+    LODGING_BYTES = 256,
+    BRANCH_CHILDREN = 30,
+    BRANCH_SPARE = 2, /* an item that lands inside a full leaf makes three of it */
+    STEM_MAX = 63,
+};
+
+struct item_node {
+    uint32_t users; /* 0: a leaf that lodges */
+    uint16_t count; /* items or children */
+    uint8_t height; /* 0: a leaf */
+    bool is_labelled;
+};
+
+struct item_leaf {
+    struct item_node node;
+    uint32_t size; /* of the items */
+    uint16_t offsets[];
+};
+
+struct item_child {
+    struct item_node *node;
+    uint64_t count, bytes;
+    uint64_t prefix; /* the eight bytes of its first key that follow its parent's stem */
+};
+
+struct item_branch {
+    struct item_node node;
+    uint64_t count, bytes;
+    struct item_branch *next; /* among the garbage */
+    uint8_t stem_size, stem[STEM_MAX];
+    struct item_child children[BRANCH_CHILDREN + BRANCH_SPARE];
+};
+
+static inline struct item_leaf *as_leaf(const struct item_node *node)
+{
+    return (struct item_leaf *)(uintptr_t)node;
+}
+
+static inline struct item_branch *as_branch(const struct item_node *node)
+{
+    return (struct item_branch *)(uintptr_t)node;
+}
+
+static inline uint64_t count_below(const struct item_node *node)
+{
+    return node == NULL ? 0 : node->height == 0 ? node->count : as_branch(node)->count;
+}
+
+/* A row that is only read may have no pool, and then nothing is counted. */
+static inline void count_work(struct item_pool *pool, uint64_t steps)
+{
+    if (pool != NULL)
+        pool->usage.work += steps;
+}
+
+/* Counts one way from the root to an item, at so many steps for each bit of the row's count. */
+static inline void count_descent(const struct items *items, uint64_t steps_a_bit, uint64_t more_steps)
+{
+    uint64_t bits = 64 - (uint64_t)__builtin_clzll(count_below(items->root) | 1);
+    count_work(items->pool, steps_a_bit * bits + more_steps);
+}
+
+static inline uint64_t bytes_below(const struct item_node *node)
+{
+    if (node == NULL)
+        return 0;
+    return node->height == 0 ? as_leaf(node)->size + node->count * sizeof(uint16_t) : as_branch(node)->bytes;
+}
+
+static inline uint8_t *leaf_data(struct item_leaf *leaf)
+{
+    return (uint8_t *)(leaf->offsets + leaf->node.count);
+}
+
+/* For a leaf that does not lodge, and has so many bytes below it. */
+static inline size_t leaf_block_size(uint64_t bytes)
+{
+    return sizeof(struct item_leaf) + bytes + sizeof(uint64_t);
+}
+
+static inline uint8_t *leaf_label(struct item_leaf *leaf)
+{
+    return leaf_data(leaf) + leaf->size;
+}
+
+/* `place` may be the count. */
+static inline size_t leaf_offset(const struct item_leaf *leaf, size_t place)
+{
+    return place < leaf->node.count ? leaf->offsets[place] : leaf->size;
+}
+
+static inline struct item leaf_item(const struct item_node *node, size_t place)
+{
+    struct item_leaf *leaf = as_leaf(node);
+    const uint8_t *at = leaf_data(leaf) + leaf->offsets[place], *end = leaf_data(leaf) + leaf_offset(leaf, place + 1);
+    size_t key_size = *at & 0x7f;
+    for (unsigned shift = 7; *at++ & 0x80; shift += 7)
+        key_size |= (size_t)(*at & 0x7f) << shift;
+    return (struct item){{at, key_size}, {at + key_size, (size_t)(end - at) - key_size}};
+}
+
+static inline uint64_t prefix_of(struct span key)
+{
+    return key.size == 0 ? 0 : item_key_number(key, 0, 8);
+}
+
+static inline struct span first_key(const struct item_node *node)
+{
+    while (node->height > 0)
+        node = as_branch(node)->children[0].node;
+    return leaf_item(node, 0).key;
+}
+
+/* How many bytes of a branch's stem a key begins with. */
+static inline uint8_t stem_match(const struct item_branch *branch, struct span key)
+{
+    uint8_t size = 0;
+    while (size < branch->stem_size && size < key.size && key.data[size] == branch->stem[size])
+        size++;
+    return size;
+}
+
+/* What a parent knows of a node. */
+static inline struct item_child child_of(const struct item_branch *parent, struct item_node *node)
+{
+    uint64_t prefix;
+    if (parent->stem_size > 0)
+        prefix = item_key_number(first_key(node), parent->stem_size, 8);
+    else if (node->height > 0 && as_branch(node)->stem_size == 0)
+        prefix = as_branch(node)->children[0].prefix;
+    else
+        prefix = prefix_of(first_key(node));
+    return (struct item_child){node, count_below(node), bytes_below(node), prefix};
+}
+
+/* The child in which a rank lies, the last for the count; makes the rank that child's. */
+static inline size_t branch_place(const struct item_branch *branch, uint64_t *rank)
+{
+    size_t place = branch->node.count - 1u;
+    uint64_t before_last = branch->count - branch->children[place].count;
+    if (*rank >= before_last) {
+        *rank -= before_last;
+        return place;
+    }
+    for (place = 0; *rank >= branch->children[place].count; place++)
+        *rank -= branch->children[place].count;
+    return place;
+}
+
+#endif
