@@ -22,7 +22,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "tools/bench_histogram.h"
+#include "tools/bench/bench_histogram.h"
 
 enum { EVENTS_MAX = 128, IO_SIZE = 64 << 10, VALUE_SIZE_MAX = 4096, KEY_SIZE = 16, BULK_KEYS = 128, PREFIX_SIZE = 5 };
 enum { WINDOW_BYTES = 1 << 30, SILENCE_MS = 60000 };

@@ -12,7 +12,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 
-#include "tools/bench_histogram.h"
+#include "tools/bench/bench_histogram.h"
 #include "host/real/clock.h"
 #include "loopback.h"
 

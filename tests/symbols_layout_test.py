@@ -11,10 +11,8 @@ unless it is one of FRONT_CORE_CALLS. With --circle, this prints the largest cir
 usage: symbols_layout_test.py [--self-test | --circle]
 """
 
-import collections
 import graphlib
 import os
-import pathlib
 import re
 import subprocess
 import sys
@@ -22,9 +20,8 @@ import tempfile
 import typing
 
 from support.node_parts import part_uses
+from support.symbols import SOURCE, Use, largest_circle, objects_of, uses_among
 
-SOURCE = os.environ.get("LOCKSTEP_SOURCE") or os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-BUILD = os.environ.get("LOCKSTEP_BUILD", "build")
 KERNEL = "kernel"
 
 # The struct by which the kernel calls a part. layout_test.py sees to it that no part names that of another.
@@ -34,35 +31,6 @@ PART_TABLE = re.compile(r"[a-z]+_part")
 FRONT_CORE_CALLS = {"block", "cluster", "config", "consistency", "groups", "info", "listen", "log", "memory", "multi",
                     "rights", "scripts", "shards", "topics", "tx"}
 FRONT_COMMAND_TABLE = "core/front_table.c"
-
-
-class Use(typing.NamedTuple):
-    """One file uses a symbol that another defines. The paths are relative to their module's folder."""
-
-    user: str
-    symbol: str
-    owner: str
-
-
-def objects_of(module: str, folder: str) -> dict[str, str]:
-    """The object of each source of a module. It goes by the sources, since a build keeps objects of deleted ones."""
-    root = pathlib.Path(SOURCE, folder)
-    sources = [str(path.relative_to(root)) for path in root.rglob("*.c") if not path.stem.endswith(("_test", "_fuzz"))]
-    return {path: os.path.join(BUILD, f"CMakeFiles/lockstep_{module}.dir", folder, path + ".o") for path in sources}
-
-
-def uses_among(objects: dict[str, str]) -> list[Use]:
-    source_of = {name: path for path, name in objects.items()}
-    if missing := [name for name in source_of if not os.path.exists(name)]:
-        sys.exit(f"symbols_layout_test: {missing[0]} has not been built")
-    listing = subprocess.run(["nm", "-APg", *source_of], stdout=subprocess.PIPE, text=True, check=True).stdout
-    owners, wanted = {}, []
-    for name, symbol, kind in re.findall(r"^(.+): (\S+) (\w)", listing, re.MULTILINE):
-        if kind in "Uvw":
-            wanted.append((source_of[name], symbol))
-        else:
-            owners[symbol] = source_of[name]
-    return sorted(Use(user, symbol, owners[symbol]) for user, symbol in wanted if symbol in owners)
 
 
 def folder_of(path: str) -> str:
@@ -101,23 +69,6 @@ def front_complaints(objects: dict[str, str]) -> typing.Iterator[str]:
         its = folder_of(use.owner)
         if folder_of(use.user) == "core" and use.user != FRONT_COMMAND_TABLE and its not in {"core", *FRONT_CORE_CALLS}:
             yield f"src/front/resp/{use.user}: uses {use.symbol}, but must reach {its} through struct front_part"
-
-
-def largest_circle(uses: list[Use]) -> list[str]:
-    """The largest set of files each of which uses all the others, directly or not."""
-    owners = collections.defaultdict(set)
-    for use in uses:
-        owners[use.user].add(use.owner)
-    reached = {}
-    for start in list(owners):
-        seen, left = {start}, [start]
-        while left:
-            found = owners[left.pop()] - seen
-            seen |= found
-            left += found
-        reached[start] = seen
-    circles = (sorted(other for other in seen if start in reached.get(other, ())) for start, seen in reached.items())
-    return max(circles, key=len, default=[])
 
 
 def print_front_circle() -> None:
