@@ -6,10 +6,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/utf8.h"
 #include "lab/cli/cli.h"
-#include "tools/subcommand.h"
 #include "lab/plan/plan_duration.h"
 #include "lab/plan/plan_model.h"
+#include "tools/subcommand.h"
 
 enum { LINE_SIZE = 4096, LINES_MAX = 10000 };
 
@@ -32,7 +33,7 @@ static bool read_system(FILE *in, const char *path, struct plan_system *system)
     for (unsigned number = 1; fgets(line, sizeof line, in) != NULL; number++) {
         bool whole = strchr(line, '\n') != NULL || feof(in);
         const char *fault = form_fault(line, whole);
-        char *text = strncmp(line, "\xef\xbb\xbf", 3) == 0 ? line + 3 : line; /* behind a byte-order mark */
+        char *text = line + utf8_mark_size(span_string(line));
         snprintf(why, sizeof why, "the file must be text of at most %d lines of %d bytes", LINES_MAX, LINE_SIZE - 2);
         if (fault != NULL || !whole || number > LINES_MAX || !plan_system_read(system, text, why, sizeof why)) {
             fprintf(stderr, "lockstep plan depends: %s:%u: %s\n", path, number, fault != NULL ? fault : why);

@@ -9,6 +9,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/utf8.h"
+
 enum { FILE_BYTES_MAX = 64 << 20, CELLS_MAX = PLAN_SITES_MAX + 16 };
 static const double NUMBER_MAX = 1e15;
 
@@ -57,7 +59,7 @@ static char *to_utf8(const char *encoding, char *bytes, size_t size, struct heap
         return NULL;
     }
     *end = '\0';
-    return strncmp(text, "\xef\xbb\xbf", 3) == 0 ? text + 3 : text;
+    return text + utf8_mark_size(span_string(text));
 }
 
 static char *read_text(const struct reader *reader, struct heap *heap)

@@ -4,6 +4,7 @@
  * Messages are compared by names, which are equal where their fingerprints are, each under its state's renaming. */
 #include <string.h>
 
+#include "base/sorted.h"
 #include "lab/explore/explore_internal.h"
 
 enum { PREFETCHED_BYTES = 256 };
@@ -55,10 +56,7 @@ static struct cover cover_of(const struct explorer *x, const struct state *state
             cover.high |= high;
             continue;
         }
-        uint32_t at = cover.count++;
-        for (; at > 0 && rest[at - 1] > name; at--)
-            rest[at] = rest[at - 1];
-        rest[at] = name;
+        sorted_insert(rest, cover.count++, name, listed > added);
         cover.signature |= 1u << name % 32;
     }
     return cover;

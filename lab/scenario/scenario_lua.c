@@ -17,6 +17,7 @@
 #include <lualib.h>
 
 #include "base/bytes.h"
+#include "base/utf8.h"
 
 enum { STEPS_A_HOOK = 1000, REPEATS_A_STEP = 64 };
 
@@ -445,7 +446,7 @@ bool scenario_lua_load(struct scenario_lua *lua, lua_State *thread, const char *
     if (text == NULL)
         return false;
     snprintf(name, sizeof name, "@%s", path);
-    size_t mark = size >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0; /* a byte-order mark */
+    size_t mark = utf8_mark_size(span_of(text, size));
     bool fine = luaL_loadbufferx(thread, text + mark, size - mark, name, "t") == LUA_OK;
     if (!fine && size >= 4 && memchr(text, 0, 4) != NULL)
         snprintf(why, why_size, "%s has zero bytes, as UTF-16 does; save it as UTF-8", path);

@@ -6,6 +6,7 @@
 
 #include "base/error.h"
 #include "base/panic.h"
+#include "base/sorted.h"
 #include "base/time.h"
 #include "lab/search/shrink_internal.h"
 
@@ -90,13 +91,8 @@ static void show_progress(struct shrinker *shrinker)
 /* By time, as plans are; those that concern one message have none, and stand at the front. Mostly sorted already. */
 static void sort_items(struct shrink_case *of)
 {
-    for (uint32_t i = 1; i < of->count; i++) {
-        struct plan_item item = of->items[i];
-        uint32_t at = i;
-        for (; at > 0 && of->items[at - 1].at_ns > item.at_ns; at--)
-            of->items[at] = of->items[at - 1];
-        of->items[at] = item;
-    }
+    for (uint32_t i = 1; i < of->count; i++)
+        sorted_insert(of->items, i, of->items[i], listed.at_ns > added.at_ns);
 }
 
 bool shrink_try(struct shrinker *shrinker, struct shrink_case *candidate)

@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "base/utf8.h"
 #include "trace/diagram/diagram_internal.h"
 
 const char *const sketch_tone_names[SKETCH_TONES] = {"plain", "bold",   "blue", "amber", "green",
@@ -13,21 +14,6 @@ static const char *const kind_names[SKETCH_KINDS] = {"table", "graph", "ring", "
                                                      "cell",  "node",  "note", "line",     "arrow",   "hop",
                                                      "lane",  "mark",  "area", "remark",   "messages"};
 
-/* The size of the character with which the text begins; 0: XML has no such character, or it is a control. */
-static size_t character_size(const uint8_t *text)
-{
-    static const uint32_t least[] = {0, 0x20, 0xa0, 0x800, 0x10000};
-    size_t size = text[0] < 0x7f ? 1 : text[0] < 0xc0 ? 0 : text[0] < 0xe0 ? 2 : text[0] < 0xf0 ? 3 : 4;
-    uint32_t code = size == 1 ? text[0] : text[0] & (0xffu >> size);
-    for (size_t i = 1; i < size; i++) {
-        if ((text[i] & 0xc0) != 0x80)
-            return 0;
-        code = code << 6 | (text[i] & 0x3fu);
-    }
-    bool reserved = (code >= 0xd800 && code <= 0xdfff) || code == 0xfffe || code == 0xffff || code > 0x10ffff;
-    return code >= least[size] && !reserved ? size : 0;
-}
-
 void sketch_add(struct sketch *sketch, struct sketch_item item, const char *format, ...)
 {
     va_list arguments;
@@ -35,10 +21,12 @@ void sketch_add(struct sketch *sketch, struct sketch_item item, const char *form
     vsnprintf(item.text, sizeof item.text, format, arguments);
     va_end(arguments);
     for (char *at = item.text; *at != '\0';) {
-        size_t size = character_size((const uint8_t *)at);
-        if (size == 0)
+        struct span rest = span_string(at);
+        size_t size = utf8_printable_size(rest);
+        if (size == 0 || (rest.data[0] == 0xc2 && rest.data[1] < 0xa0)) /* U+0080 to U+009F are controls too */
             *at++ = '?';
-        at += size;
+        else
+            at += size;
     }
     if (sketch->count < SKETCH_ITEMS_MAX)
         sketch->items[sketch->count++] = item;

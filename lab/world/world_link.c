@@ -10,6 +10,7 @@
 
 #include "base/array.h"
 #include "base/panic.h"
+#include "base/sorted.h"
 #include "base/time.h"
 #include "contract/header.h"
 #include "lab/world/workload/workload.h"
@@ -324,10 +325,7 @@ void link_send(struct process *process, int64_t at_ns, struct cut *cut)
     for (uint32_t place = 0, id; (id = node_next_with_output(process->node, &place)) != 0;) {
         if (id > process->world->node_count || !may_talk(process, id - 1))
             continue;
-        uint32_t at = count++;
-        for (; at > 0 && ids[at - 1] > id; at--)
-            ids[at] = ids[at - 1];
-        ids[at] = id;
+        sorted_insert(ids, count++, id, listed > added);
     }
     for (uint32_t i = 0; i < count; i++)
         send_to(process, ids[i], at_ns, cut);

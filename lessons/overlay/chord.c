@@ -1,6 +1,7 @@
 /* A member of a Chord ring (chord.h). */
 #include "lessons/overlay/chord.h"
 
+#include "base/sorted.h"
 #include "contract/settings_values.h"
 
 /* A member's predecessor and successors, as 4 bytes each. In FINGER, `key` is that of the FIX. */
@@ -315,12 +316,9 @@ static void found(struct overlay *overlay, bool first)
     struct chain ring = {0};
     if (first && overlay->place >= founders)
         return;
-    for (uint32_t place = 0; first && place < founders && place < overlay->spec->member_count; place++) {
-        uint32_t node = overlay->spec->members[place], at = ring.count++;
-        for (; at > 0 && distance_to(self, ring.nodes[at - 1]) > distance_to(self, node); at--)
-            ring.nodes[at] = ring.nodes[at - 1];
-        ring.nodes[at] = node;
-    }
+    for (uint32_t place = 0; first && place < founders && place < overlay->spec->member_count; place++)
+        sorted_insert(ring.nodes, ring.count++, overlay->spec->members[place],
+                      distance_to(self, listed) > distance_to(self, added));
     if (!first)
         ring.nodes[ring.count++] = overlay->node;
     adopt(self, &ring);

@@ -9,6 +9,7 @@
 
 #include "base/array.h"
 #include "base/panic.h"
+#include "base/sorted.h"
 
 enum { RANK_SHIFT = 62 };
 
@@ -73,10 +74,7 @@ void schedule_push_ranked(struct schedule *schedule, enum schedule_rank rank, in
         add_to_heap(schedule, &entry);
         return;
     }
-    size_t hole = schedule->soon_count++;
-    for (; hole > 0 && earlier(&soon[hole - 1], &entry); hole--)
-        soon[hole] = soon[hole - 1];
-    soon[hole] = entry;
+    sorted_insert(soon, schedule->soon_count++, entry, earlier(&listed, &added));
     if (schedule->soon_count == SCHEDULE_SOON_MAX) {
         add_to_heap(schedule, &soon[0]);
         memmove(soon, soon + 1, --schedule->soon_count * sizeof *soon);

@@ -4,20 +4,7 @@
 #include <stdbool.h>
 #include <string.h>
 
-size_t utf8_size(struct span text)
-{
-    uint8_t c = text.data[0];
-    size_t size = c < 0x80 ? 1 : c >= 0xc2 && c < 0xe0 ? 2 : c >= 0xe0 && c < 0xf0 ? 3 : c >= 0xf0 && c < 0xf5 ? 4 : 0;
-    if (size == 0 || size > text.size)
-        return 0;
-    for (size_t i = 1; i < size; i++)
-        if ((text.data[i] & 0xc0) != 0x80)
-            return 0;
-    if ((c == 0xe0 && text.data[1] < 0xa0) || (c == 0xed && text.data[1] > 0x9f) ||
-        (c == 0xf0 && text.data[1] < 0x90) || (c == 0xf4 && text.data[1] > 0x8f))
-        return 0;
-    return size;
-}
+#include "base/hex.h"
 
 static bool is_harmless(const uint8_t *character, size_t size, const char *also)
 {
@@ -36,7 +23,6 @@ static bool is_harmless(const uint8_t *character, size_t size, const char *also)
 
 size_t escape_text(char *out, size_t size, struct span text, const char *also)
 {
-    static const char digits[] = "0123456789abcdef";
     size_t length = 0, taken = 0;
     while (taken < text.size) {
         const uint8_t *at = text.data + taken;
@@ -46,7 +32,7 @@ size_t escape_text(char *out, size_t size, struct span text, const char *also)
         if (length + needed >= size)
             break;
         /* The other bytes of an escaped character are not UTF-8 by themselves, so they are escaped next. */
-        const char escaped[] = {'\\', 'x', digits[*at >> 4], digits[*at & 15]};
+        const char escaped[] = {'\\', 'x', hex_digit(*at >> 4), hex_digit(*at)};
         memcpy(out + length, harmless ? (const char *)at : escaped, needed);
         length += needed;
         taken += harmless ? bytes : 1;

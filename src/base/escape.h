@@ -4,11 +4,7 @@
 
 #include <stddef.h>
 
-#include "base/bytes.h"
-
-/* The size of the UTF-8 sequence at the start of a text that is not empty, or 0 if it starts with none. Overlong forms
- * and surrogates are not UTF-8. */
-size_t utf8_size(struct span text);
+#include "base/utf8.h"
 
 /* Copies `text` to `out` and ends it with a zero. Bytes that are not UTF-8 become \xNN. So do control characters, the
  * line and paragraph separators, the characters that change the direction of writing, and the ASCII characters in

@@ -12,6 +12,7 @@
 #include <float.h>
 
 #include "base/big.h"
+#include "base/hex.h"
 #include "base/number_reader.h"
 #include "base/panic.h"
 
@@ -188,7 +189,7 @@ static bool read_hexadecimal(struct reader *reader, uint64_t *bits)
     bool inexact = false;
     for (;; reader->at++) {
         uint8_t byte = peek(reader);
-        int digit = hexadecimal_value(byte);
+        int digit = hex_value(byte);
         if (byte == '.' && !after_point) {
             after_point = true;
             continue;

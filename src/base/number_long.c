@@ -3,6 +3,7 @@
 #include "base/number_long.h"
 
 #include "base/big.h"
+#include "base/hex.h"
 #include "base/number.h"
 #include "base/number_reader.h"
 #include "base/panic.h"
@@ -80,7 +81,7 @@ static bool read_numeral(struct reader *reader, bool hexadecimal, struct numeral
     big_set(&out->digits, 0);
     out->count = out->exponent = 0;
     for (;; reader->at++) {
-        int digit = hexadecimal_value(peek(reader));
+        int digit = hex_value(peek(reader));
         if (peek(reader) == '.' && !after_point) {
             after_point = true;
             continue;

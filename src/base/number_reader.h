@@ -69,11 +69,4 @@ static inline bool read_exponent(struct reader *reader, int64_t *exponent)
     return true;
 }
 
-static inline int hexadecimal_value(uint8_t byte)
-{
-    if (byte >= '0' && byte <= '9')
-        return byte - '0';
-    return byte >= 'a' && byte <= 'f' ? byte - 'a' + 10 : -1;
-}
-
 #endif

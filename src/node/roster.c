@@ -4,6 +4,7 @@
  *   seat   = u32 node, u64 start, u8 flags, u8 size of key, u8 size of address, key, address */
 #include "node/roster.h"
 
+#include "base/sorted.h"
 #include "node/capabilities.h"
 #include "protocol/registry.h"
 #include "service/directory/directory.h"
@@ -119,13 +120,10 @@ struct seat *roster_seat(struct roster *roster, uint32_t node)
         return &roster->seats[found];
     if (roster->seat_count == ROSTER_SEATS_MAX)
         return NULL;
-    uint32_t place = roster->seat_count++;
-    for (; place > 0 && roster->seats[place - 1].node > node; place--)
-        roster->seats[place] = roster->seats[place - 1];
-    roster->seats[place] = (struct seat){.node = node};
+    sorted_insert(roster->seats, roster->seat_count++, (struct seat){.node = node}, listed.node > added.node);
     if (node > roster->highest)
         roster->highest = node;
-    return &roster->seats[place];
+    return &roster->seats[roster_place(roster, node)];
 }
 
 void roster_unseat(struct roster *roster, uint32_t node)

@@ -2,6 +2,7 @@
  *
  * A copy moves for evenness only if the two nodes differ by more than it weighs. Each such move lowers the sum of the
  * squares of the nodes' weights, so the moves come to an end. None of them raises the cost of a shard's members. */
+#include "base/sorted.h"
 #include "placement/placement_internal.h"
 
 enum { PIECE_PARTS_MAX = 8 }; /* a full node gives away at least an eighth of a shard */
@@ -18,13 +19,8 @@ static void sort_by_weight(struct work *work, bool again)
     for (uint32_t i = 0, count = 0; i < work->cluster->node_count && !again; i++)
         if (is_usable(work->accounts[i].node))
             work->order[count++] = &work->accounts[i];
-    for (uint32_t i = 1; i < work->usable_count; i++) {
-        struct account *account = work->order[i];
-        uint32_t at = i;
-        for (; at > 0 && work->order[at - 1]->weight > account->weight; at--)
-            work->order[at] = work->order[at - 1];
-        work->order[at] = account;
-    }
+    for (uint32_t i = 1; i < work->usable_count; i++)
+        sorted_insert(work->order, i, work->order[i], listed->weight > added->weight);
 }
 
 static bool may_leave(const struct work *work, const struct placement_group *group, const struct account *from)

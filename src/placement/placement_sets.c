@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "base/sorted.h"
+
 bool placement_has(const struct placement_members *members, uint32_t node)
 {
     for (uint32_t i = 0; i < members->count; i++)
@@ -15,10 +17,7 @@ void placement_add(struct placement_members *members, uint32_t node)
 {
     if (members->count == PLACEMENT_MEMBERS_MAX || placement_has(members, node))
         return;
-    uint32_t at = members->count++;
-    for (; at > 0 && members->nodes[at - 1] > node; at--)
-        members->nodes[at] = members->nodes[at - 1];
-    members->nodes[at] = node;
+    sorted_insert(members->nodes, members->count++, node, listed > added);
 }
 
 void placement_remove(struct placement_members *members, uint32_t node)

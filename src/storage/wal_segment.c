@@ -10,6 +10,7 @@
 #include "base/array.h"
 #include "base/error.h"
 #include "base/panic.h"
+#include "base/sorted.h"
 #include "storage/wal_internal.h"
 
 struct wal_segment *wal_segment_find(const struct wal *wal, uint32_t number)
@@ -142,11 +143,7 @@ bool wal_hole_add(struct wal *wal, struct wal_range range)
     wal->hole_count = kept;
     if (kept == WAL_HOLES_MAX)
         return false;
-    uint32_t place = kept;
-    for (; place > 0 && wal->holes[place - 1].first > range.first; place--)
-        wal->holes[place] = wal->holes[place - 1];
-    wal->holes[place] = range;
-    wal->hole_count++;
+    sorted_insert(wal->holes, wal->hole_count++, range, listed.first > added.first);
     return true;
 }
 

@@ -5,6 +5,7 @@
  * allocated as "new-<number>" and renamed when it is complete, so that a file of the log is never half there. */
 #include "base/error.h"
 #include "base/panic.h"
+#include "base/sorted.h"
 #include "storage/file_check.h"
 #include "storage/wal_internal.h"
 
@@ -107,10 +108,8 @@ int wal_spares_ahead(struct wal *wal)
 int wal_spare_add(struct wal *wal, uint32_t number, uint32_t handle)
 {
     invariant(wal->spare_count < WAL_SPARES_MAX, "spares are bounded");
-    uint32_t place = wal->spare_count++;
-    for (; place > 0 && wal->spares[place - 1].number > number; place--)
-        wal->spares[place] = wal->spares[place - 1];
-    wal->spares[place] = (struct wal_spare){number, handle};
+    struct wal_spare spare = {number, handle};
+    sorted_insert(wal->spares, wal->spare_count++, spare, listed.number > added.number);
     return OK;
 }
 

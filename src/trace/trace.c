@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/array.h"
+#include "base/utf8.h"
 
 static const char *const mark_names[] = {
     [WORLD_MARK_NOTE] = "note",   [WORLD_MARK_UP] = "up",         [WORLD_MARK_DOWN] = "down",
@@ -48,28 +49,12 @@ void trace_free(struct trace *trace)
 
 /* ---- strings ---- */
 
-/* Bytes of the UTF-8 character that begins here, 0: none does. Overlong forms of two bytes are refused; others are
- * rare enough in texts of our own. */
-static size_t character_size(const uint8_t *at, size_t left)
-{
-    size_t size = at[0] < 0x80 ? 1 : at[0] < 0xc2 ? 0 : at[0] < 0xe0 ? 2 : at[0] < 0xf0 ? 3 : at[0] < 0xf5 ? 4 : 0;
-    if (size > left || at[0] < ' ' || at[0] == 0x7f)
-        return 0;
-    if ((at[0] == 0xe0 && at[1] < 0xa0) || (at[0] == 0xf0 && at[1] < 0x90) || (at[0] == 0xed && at[1] > 0x9f) ||
-        (at[0] == 0xf4 && at[1] > 0x8f) || (at[0] == 0xef && at[1] == 0xbf && at[2] > 0xbd))
-        return 0;
-    for (size_t i = 1; i < size; i++)
-        if ((at[i] & 0xc0) != 0x80)
-            return 0;
-    return size;
-}
-
 uint32_t trace_string(struct trace *trace, struct span text)
 {
     uint8_t clean[TRACE_TEXT_MAX];
     size_t length = 0;
     for (size_t i = 0; i < text.size;) {
-        size_t size = character_size(text.data + i, text.size - i);
+        size_t size = utf8_printable_size(span_of(text.data + i, text.size - i));
         size_t taken = size == 0 ? 1 : size;
         if (length + taken > sizeof clean)
             break;

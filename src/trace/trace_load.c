@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "base/utf8.h"
 #include "trace/trace_store.h"
 
 enum { TARGETS_MAX = 65536 };
@@ -194,7 +195,7 @@ static bool load_line(struct loader *loader, const char *line, size_t size)
         return fail(loader, ERROR_INVALID, "it has zero bytes, as UTF-16 does; save it as UTF-8");
     if (strstr(line, "\r{") != NULL)
         return fail(loader, ERROR_INVALID, "lines must end in LF or CRLF");
-    size_t mark = strncmp(line, "\xef\xbb\xbf", 3) == 0 ? 3 : 0; /* a byte-order mark */
+    size_t mark = utf8_mark_size(span_of(line, size));
     json_error_t error;
     json_t *object = json_loadb(line + mark, size - mark, 0, &error);
     bool good;

@@ -9,6 +9,7 @@
 #include <strings.h>
 #include <sys/stat.h>
 
+#include "base/utf8.h"
 #include "lab/cli/cli.h"
 #include "lab/cli/lessons/course.h"
 #include "lab/scenario/scenario_lua.h"
@@ -179,12 +180,6 @@ char *lesson_file_read(const char *path)
     return script;
 }
 
-size_t lesson_mark_size(const char *text)
-{
-    static const char mark[] = "\xef\xbb\xbf";
-    return behind(text, mark) != NULL ? strlen(mark) : 0;
-}
-
 static bool read_lesson(const char *folder, const char *file, struct lesson *out)
 {
     struct lesson_text path;
@@ -194,7 +189,7 @@ static bool read_lesson(const char *folder, const char *file, struct lesson *out
     out->script = lesson_file_read(out->path);
     if (out->script == NULL)
         return false;
-    const char *script = out->script + lesson_mark_size(out->script);
+    const char *script = out->script + utf8_mark_size(span_string(out->script));
     out->title = argument_of(script, "scenario", out->name);
     out->chapter = argument_of(script, "chapter", "other");
     out->tags = argument_of(script, "covers", "");

@@ -50,8 +50,6 @@ bool lesson_list_has(const char *list, struct span word);
 void *lesson_must(void *memory);
 /* The file's text, to be freed. NULL after a message. */
 char *lesson_file_read(const char *path);
-/* The size of the byte order mark with which the text begins, or 0. */
-size_t lesson_mark_size(const char *text);
 
 /* A text that grows: write to `out`, and take it from lesson_text_end, to be freed. */
 struct lesson_text {

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/utf8.h"
 #include "lab/cli/cli.h"
 #include "lab/cli/scenario_draw.h"
 
@@ -121,7 +122,7 @@ static bool is_whole(const struct lesson_path *path, const char *file)
 static bool parse(struct lesson_path *path, const struct lesson_index *index, const char *file)
 {
     size_t line = 1;
-    for (char *at = path->text + lesson_mark_size(path->text); *at != '\0';) {
+    for (char *at = path->text + utf8_mark_size(span_string(path->text)); *at != '\0';) {
         char *entry = at;
         size_t lines = cut_entry(&at);
         const char *wrong = add_entry(path, index, entry);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/utf8.h"
 #include "lib/check/history/read_internal.h"
 
 bool read_fail(struct reading *reading, const char *format, ...)
@@ -155,8 +156,7 @@ bool read_maps(struct record *record, struct span text, enum read_format format,
                void *context, struct read_problem *problem)
 {
     *problem = (struct read_problem){0};
-    if (text.size >= 3 && memcmp(text.data, "\xef\xbb\xbf", 3) == 0)
-        text = span_of(text.data + 3, text.size - 3);
+    (void)span_take(&text, utf8_mark_size(text));
     if (format == READ_GUESS)
         format = format_guess(text);
     struct reading reading = {

@@ -11,14 +11,13 @@
 #include <strings.h>
 
 #include "access/route.h"
+#include "base/hex.h"
 #include "base/number.h"
 #include "front/dns/dns_zone.h"
 #include "node/node_leadership.h"
 #include "node/node_members.h"
 #include "node/node_ports.h"
 #include "node/node_topics.h"
-
-static const char DIGITS[] = "0123456789abcdef";
 
 static bool is(struct span label, const char *word)
 {
@@ -30,10 +29,7 @@ static bool is(struct span label, const char *word)
 struct dns_name dns_name_of_address(const struct dns_name *zone, const struct ip_address *address)
 {
     char label[2 * sizeof address->bytes];
-    for (size_t i = 0; i < address->size; i++) {
-        label[2 * i] = DIGITS[address->bytes[i] >> 4];
-        label[2 * i + 1] = DIGITS[address->bytes[i] & 15];
-    }
+    hex_write(label, span_of(address->bytes, address->size));
     struct dns_name name = *zone;
     (void)dns_name_prepend(&name, span_string("addr"));
     (void)dns_name_prepend(&name, span_of(label, 2U * address->size));
@@ -46,11 +42,11 @@ static void find_address(struct dns_search *search, const struct dns_name *name)
     struct dns_entry entry = {.address.size = (uint8_t)(label.size / 2), .target = *name, .ttl = DNS_TTL_MAX};
     if (label.size != 8 && label.size != 32)
         return;
-    for (size_t i = 0; i < label.size; i++) {
-        const char *digit = memchr(DIGITS, label.data[i], 16);
-        if (digit == NULL)
+    for (size_t i = 0; i < entry.address.size; i++) {
+        int byte = hex_byte(label.data + 2 * i);
+        if (byte < 0)
             return;
-        entry.address.bytes[i / 2] = (uint8_t)(entry.address.bytes[i / 2] << 4 | (digit - DIGITS));
+        entry.address.bytes[i] = (uint8_t)byte;
     }
     dns_entries_add(&search->entries, &entry);
 }

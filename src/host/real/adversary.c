@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "base/utf8.h"
 #include "contract/client.h"
 #include "contract/header.h"
 #include "host/real/clock.h"
@@ -366,7 +367,7 @@ int adversary_read(struct adversary **out, const char *path, const struct protoc
         adversary->began_ns = clock_monotone_ns();
     }
     for (ssize_t size; good && (size = getline(&text, &capacity, file)) > 0;) {
-        size_t mark = strncmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0; /* a byte-order mark */
+        size_t mark = utf8_mark_size(span_string(text));
         number++;
         good = is_plain_line(text, (size_t)size, sentence, sizeof sentence) &&
                read_line(adversary, text + mark, sentence, sizeof sentence);

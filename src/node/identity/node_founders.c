@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/hash.h"
+#include "base/sorted.h"
 #include "contract/text.h"
 #include "node/identity/identity_internal.h"
 #include "node/identity/identity_rules.h"
@@ -23,14 +24,9 @@ static bool set_has(const struct identity_nodes *set, uint32_t id)
 
 static void set_add(struct identity_nodes *set, const uint32_t *ids, uint32_t count)
 {
-    for (uint32_t i = 0; i < count && set->count < IDENTITY_FOUNDERS_MAX; i++) {
-        if (set_has(set, ids[i]))
-            continue;
-        uint32_t place = set->count++;
-        for (; place > 0 && set->ids[place - 1] > ids[i]; place--)
-            set->ids[place] = set->ids[place - 1];
-        set->ids[place] = ids[i];
-    }
+    for (uint32_t i = 0; i < count && set->count < IDENTITY_FOUNDERS_MAX; i++)
+        if (!set_has(set, ids[i]))
+            sorted_insert(set->ids, set->count++, ids[i], listed > added);
 }
 
 static struct identity_nodes set_of(const uint32_t *ids, uint32_t count)

@@ -1,4 +1,5 @@
 /* Strings, topic names and topic filters (MQTT 5, sections 1.5.4, 4.7 and 4.8.2). */
+#include "base/utf8.h"
 #include "proto/mqtt/mqtt_packet.h"
 
 #define SHARE "$share/"
@@ -8,31 +9,12 @@ static bool has(struct span bytes, uint8_t byte)
     return bytes.size > 0 && memchr(bytes.data, byte, bytes.size) != NULL;
 }
 
-static bool is_utf8(struct span bytes)
-{
-    static const uint32_t least[] = {0, 0x80, 0x800, 0x10000}; /* that needs so many further bytes */
-    for (size_t at = 0; at < bytes.size;) {
-        uint8_t first = bytes.data[at++];
-        if (first < 0x80)
-            continue;
-        size_t more = first >= 0xf0 ? 3 : first >= 0xe0 ? 2 : 1;
-        if (first < 0xc0 || first > 0xf4 || bytes.size - at < more)
-            return false;
-        uint32_t point = first & (0x3fU >> more);
-        for (size_t end = at + more; at < end; at++) {
-            if ((bytes.data[at] & 0xc0) != 0x80)
-                return false;
-            point = point << 6 | (bytes.data[at] & 0x3fU);
-        }
-        if (point < least[more] || point > 0x10ffff || (point >= 0xd800 && point <= 0xdfff))
-            return false;
-    }
-    return true;
-}
-
 bool mqtt_is_string(struct span bytes)
 {
-    return !has(bytes, 0) && is_utf8(bytes);
+    for (size_t size; bytes.size > 0; (void)span_take(&bytes, size))
+        if (bytes.data[0] == 0 || (size = utf8_size(bytes)) == 0)
+            return false;
+    return true;
 }
 
 bool mqtt_is_topic(struct span topic)

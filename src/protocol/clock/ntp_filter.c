@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/sorted.h"
 #include "base/time.h"
 
 bool ntp_sample_of(int64_t asked_ns, int64_t remote_ns, int64_t answered_ns, struct ntp_sample *out)
@@ -86,13 +87,8 @@ uint32_t ntp_intersect(const struct ntp_interval *intervals, uint32_t count, str
 
 int64_t ntp_median(int64_t *values, uint32_t count)
 {
-    for (uint32_t i = 1; i < count; i++) {
-        int64_t value = values[i];
-        uint32_t at = i;
-        for (; at > 0 && values[at - 1] > value; at--)
-            values[at] = values[at - 1];
-        values[at] = value;
-    }
+    for (uint32_t i = 1; i < count; i++)
+        sorted_insert(values, i, values[i], listed > added);
     int64_t low = values[(count - 1) / 2], high = values[count / 2];
     return low + (int64_t)(((uint64_t)high - (uint64_t)low) / 2);
 }

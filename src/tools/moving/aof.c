@@ -5,7 +5,9 @@
 #include <stdlib.h>
 
 #include "base/array.h"
+#include "base/hex.h"
 #include "base/number.h"
+#include "base/utf8.h"
 #include "service/commands.h"
 
 /* --- commands --- */
@@ -127,10 +129,9 @@ static int take_escape(struct manifest_line *line)
     static const char letters[] = "nrtab", meanings[] = "\n\r\t\a\b";
     int byte = take_byte(line);
     const char *letter = byte > 0 ? strchr(letters, byte) : NULL;
-    if (byte != 'x' || line->rest.size < 2 || !isxdigit(line->rest.data[0]) || !isxdigit(line->rest.data[1]))
+    if (byte != 'x' || line->rest.size < 2 || hex_byte(line->rest.data) < 0)
         return letter != NULL ? meanings[letter - letters] : byte;
-    const uint8_t *digits = span_take(&line->rest, 2);
-    return (int)strtol((char[]){(char)digits[0], (char)digits[1], '\0'}, NULL, 16);
+    return hex_byte(span_take(&line->rest, 2));
 }
 
 /* Redis puts a name that has spaces or unusual bytes in double quotes. False at the end of the line. */
@@ -201,8 +202,7 @@ void aof_manifest_read(const char *name, struct span text, struct aof_manifest *
     int64_t sequence = 0;
     bool has_base = false;
     *out = (struct aof_manifest){0};
-    if (text.size >= 3 && memcmp(text.data, "\xef\xbb\xbf", 3) == 0) /* an editor's byte order mark */
-        text = bytes_from(text, 3);
+    (void)span_take(&text, utf8_mark_size(text));
     while (text.size > 0) {
         line.rest = take_line(&text);
         line.number++;

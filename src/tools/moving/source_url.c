@@ -1,8 +1,8 @@
 /* redis://[[USER]:PASSWORD@]HOST[:PORT], as redis-cli -u reads it, and etcd:// in the same form (source.h). */
-#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/hex.h"
 #include "tools/moving/source.h"
 
 /* False when it does not fit, or a % is not followed by two digits. */
@@ -13,9 +13,9 @@ static bool decode(const char *from, const char *end, char *out, size_t size)
             *out++ = *from++;
             continue;
         }
-        if (end - from < 3 || !isxdigit((unsigned char)from[1]) || !isxdigit((unsigned char)from[2]))
+        if (end - from < 3 || hex_byte(from + 1) < 0)
             return false;
-        *out++ = (char)strtol((char[]){from[1], from[2], '\0'}, NULL, 16);
+        *out++ = (char)hex_byte(from + 1);
         from += 3;
     }
     *out = '\0';

@@ -8,9 +8,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/utf8.h"
+#include "host/real/durable.h"
 #include "tools/backup/pieces/secret.h"
 #include "tools/secrets.h"
-#include "host/real/durable.h"
 
 enum { FILE_SIZE_MAX = 4 * SECRET_SIZE_MAX };
 
@@ -54,8 +55,7 @@ static bool to_utf8(struct span bytes, uint8_t out[2 * FILE_SIZE_MAX], struct sp
     bool converted = iconv(converter, &from, &left, &to, &room) != (size_t)-1;
     iconv_close(converter);
     *text = span_of(out, 2 * FILE_SIZE_MAX - room);
-    if (text->size >= 3 && memcmp(text->data, "\xef\xbb\xbf", 3) == 0)
-        (void)span_take(text, 3);
+    (void)span_take(text, utf8_mark_size(*text));
     while (text->size > 0 && isspace(text->data[0]))
         (void)span_take(text, 1);
     while (text->size > 0 && isspace(text->data[text->size - 1]))

@@ -1,7 +1,6 @@
 /* A blocking gRPC client on nghttp2 (grpc_client.h). */
 #include "tools/moving/etcd/grpc_client.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <nghttp2/nghttp2.h>
 #include <poll.h>
@@ -10,9 +9,10 @@
 
 #include "admin/cluster.h"
 #include "base/error.h"
+#include "base/hex.h"
 #include "base/number.h"
-#include "tools/common/moving.h"
 #include "host/real/socket.h"
+#include "tools/common/moving.h"
 
 enum { CONNECT_MS = 5000, PREFIX_SIZE = 5, WINDOW_BYTES = 16 << 20, READ_BYTES = 256 << 10 };
 
@@ -60,8 +60,8 @@ static void decode_percents(struct span text, char out[GRPC_TEXT_SIZE])
     size_t size = 0;
     for (size_t at = 0; at < text.size && size + 1 < GRPC_TEXT_SIZE; at++) {
         const uint8_t *here = text.data + at;
-        bool coded = *here == '%' && at + 2 < text.size && isxdigit(here[1]) && isxdigit(here[2]);
-        out[size++] = (char)(coded ? strtol((char[]){(char)here[1], (char)here[2], '\0'}, NULL, 16) : *here);
+        bool coded = *here == '%' && at + 2 < text.size && hex_byte(here + 1) >= 0;
+        out[size++] = (char)(coded ? hex_byte(here + 1) : *here);
         at += coded ? 2 : 0;
     }
     out[size] = '\0';

@@ -10,7 +10,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
-static const char byte_order_mark[] = "\xef\xbb\xbf"; /* some editors begin a file with it */
+#include "base/hex.h"
+#include "base/utf8.h"
 
 /* ---- memory ---- */
 
@@ -79,11 +80,6 @@ void config_lines_add_problem(struct config_lines *lines, const char *problem)
 
 /* ---- a line ---- */
 
-static int hex_of(char c)
-{
-    return isdigit((unsigned char)c) ? c - '0' : isxdigit((unsigned char)c) ? tolower((unsigned char)c) - 'a' + 10 : -1;
-}
-
 /* The byte that the characters at `*from` stand for; moves behind them. */
 static char unescape(const char **from, char quote)
 {
@@ -92,9 +88,9 @@ static char unescape(const char **from, char quote)
     *from += at[0] == '\\' && at[1] != '\0' && (quote == '"' || at[1] == quote) ? 2 : 1;
     if (*from == at + 1)
         return at[0];
-    if (quote == '"' && at[1] == 'x' && hex_of(at[2]) >= 0 && hex_of(at[3]) >= 0) {
+    if (quote == '"' && at[1] == 'x' && hex_byte(at + 2) >= 0) {
         *from += 2;
-        return (char)(hex_of(at[2]) * 16 + hex_of(at[3]));
+        return (char)hex_byte(at + 2);
     }
     const char *letter = quote == '"' ? strchr(letters, at[1]) : NULL;
     return letter != NULL ? bytes[letter - letters] : at[1];
@@ -230,8 +226,7 @@ static void include(struct config_lines *lines, const char *pattern, const struc
 
 static void line_parse(struct config_lines *lines, char *text, const struct source *source)
 {
-    if (strncmp(text, byte_order_mark, sizeof byte_order_mark - 1) == 0)
-        text += sizeof byte_order_mark - 1; /* in the middle too, where files were joined */
+    text += utf8_mark_size(span_string(text)); /* in the middle too, where files were joined */
     struct config_line line = source->at;
     int words = line_split(text, &line.has_comment);
     if (words < 0)
