@@ -87,7 +87,7 @@ REPLAYING = (
     "node/identity/node_founders", "node/identity/node_start.c", "node/identity/original_level",
     "host/real/host_node.c", "tools/backup/",
     # These concern the level at which a cluster began.
-    "node/level/node_level.c", "front/resp/config/database_scope.c", "front/resp/groups/new_group_nodes_test.c",
+    "node/level/node_level.c", "front/resp/settings/database_scope.c", "front/resp/groups/new_group_nodes_test.c",
     "tools/build.c", "tools/server/config/config_options.c",
 )
 COMMENT = re.compile(r"/\*.*?\*/", re.DOTALL)

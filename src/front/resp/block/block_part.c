@@ -1,6 +1,6 @@
 /* Where the front calls the part `block` (core/part.h). */
 #include "front/resp/block/block_state.h"
-#include "front/resp/block/span_wait.h"
+#include "front/resp/tx/span_wait.h"
 
 static bool init(struct front *front)
 {

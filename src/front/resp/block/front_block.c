@@ -4,7 +4,7 @@
 #include "base/number.h"
 #include "base/time.h"
 #include "front/resp/block/block_state.h"
-#include "front/resp/block/span_wait.h"
+#include "front/resp/tx/span_wait.h"
 #include "front/resp/block/span_words.h"
 #include "front/resp/groups/front_group.h"
 #include "front/resp/core/front_text.h"

@@ -3,9 +3,9 @@
 #include "base/time.h"
 #include "front/resp/cluster/cluster.h"
 #include "front/resp/cluster/cluster_state.h"
-#include "front/resp/cluster/slot_map.h"
+#include "front/resp/core/topology/slot_map.h"
 #include "front/resp/core/front_text.h"
-#include "front/resp/info/front_copies.h"
+#include "front/resp/core/topology/front_copies.h"
 
 /* The port follows from the socket's address, so a connection keeps its mode through a handover. */
 void cluster_accept(struct connection *connection)

@@ -5,7 +5,7 @@
 #include "front/resp/clients/clients_state.h"
 #include "front/resp/cluster/cluster.h"
 #include "front/resp/cluster/cluster_state.h"
-#include "front/resp/cluster/slot_map.h"
+#include "front/resp/core/topology/slot_map.h"
 #include "front/resp/core/front_text.h"
 #include "node/node_members.h"
 

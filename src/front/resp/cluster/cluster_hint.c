@@ -11,7 +11,7 @@
 #include "front/resp/clients/clients_state.h"
 #include "front/resp/cluster/cluster.h"
 #include "front/resp/cluster/cluster_state.h"
-#include "front/resp/cluster/slot_map.h"
+#include "front/resp/core/topology/slot_map.h"
 #include "front/resp/cluster/front_referral.h"
 #include "node/node_balance.h"
 #include "node/shard/shard_leaders.h"

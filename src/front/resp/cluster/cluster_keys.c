@@ -8,7 +8,7 @@
 
 #include "base/number.h"
 #include "front/resp/cluster/cluster.h"
-#include "front/resp/cluster/slot_map.h"
+#include "front/resp/core/topology/slot_map.h"
 #include "front/resp/core/front_errand.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/shards/all_shards.h"

@@ -1,7 +1,7 @@
 /* What the spare master (slot_map.h) does differently from other nodes: it reports no keys. */
 #include "contract/tool_name.h"
 #include "front/resp/cluster/cluster.h"
-#include "front/resp/cluster/slot_map.h"
+#include "front/resp/core/topology/slot_map.h"
 #include "front/resp/core/front_text.h"
 
 bool cluster_shows_no_keys(const struct connection *connection)

@@ -1,5 +1,5 @@
 /* Keyspace notifications in each client mode, at three whole nodes. */
-#include "front/resp/cluster/slot_map.h"
+#include "front/resp/core/topology/slot_map.h"
 #include "front/resp/listen/listen_nodes_test.h"
 #include "node/node_ports.h"
 

@@ -17,7 +17,7 @@
 
 #include "base/bytes.h"
 #include "base/heap.h"
-#include "front/resp/cluster/client_mode.h"
+#include "front/resp/core/topology/client_mode.h"
 #include "node/node.h"
 #include "service/users/user.h"
 

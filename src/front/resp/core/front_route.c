@@ -7,7 +7,7 @@
  * CLUSTER SLOTS names for the key's slot, so that redis-cli -c and cluster clients find it. A gateway
  * serves all groups whose answers it can compare, and says of the others why not; it sends nobody to a single node that
  * did not ask for that. */
-#include "front/resp/cluster/slot_map.h"
+#include "front/resp/core/topology/slot_map.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/core/front_wrapper.h"

@@ -6,7 +6,7 @@
 #include "front/resp/consistency/consistency.h"
 #include "front/resp/info/front_clock.h"
 #include "front/resp/core/front_internal.h"
-#include "front/resp/memory/front_node_memory.h"
+#include "front/resp/info/front_node_memory.h"
 #include "front/resp/members/membership.h"
 #include "front/resp/fleet/fleet_commands.h"
 #include "front/resp/names/name_commands.h"

@@ -2,7 +2,7 @@
 #include "front/resp/clients/clients_state.h"
 #include "front/resp/consistency/consistency.h"
 #include "front/resp/consistency/read_session.h"
-#include "front/resp/memory/front_node_memory.h"
+#include "front/resp/info/front_node_memory.h"
 #include "front/resp/handover/handover_format.h"
 
 static bool reads(const struct packing *packing)

@@ -7,7 +7,7 @@
 #include "base/version.h"
 #include "front/resp/cluster/cluster.h"
 #include "front/resp/consistency/consistency.h"
-#include "front/resp/info/front_copies.h"
+#include "front/resp/core/topology/front_copies.h"
 #include "front/resp/info/front_clock.h"
 #include "front/resp/config/front_config.h"
 #include "front/resp/groups/front_group.h"

@@ -3,7 +3,7 @@
 #include "base/time.h"
 #include "base/version.h"
 #include "front/resp/cluster/cluster.h"
-#include "front/resp/info/front_copies.h"
+#include "front/resp/core/topology/front_copies.h"
 #include "front/resp/info/front_clock.h"
 #include "front/resp/groups/front_group.h"
 #include "front/resp/core/front_internal.h"

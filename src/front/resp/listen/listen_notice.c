@@ -3,7 +3,7 @@
 #include "front/resp/core/front_internal.h"
 #include "front/resp/listen/listen_events.h"
 #include "front/resp/listen/listen_split.h"
-#include "front/resp/memory/front_node_memory.h"
+#include "front/resp/info/front_node_memory.h"
 #include "node/capabilities.h"
 
 static void cut_all(struct front *front, enum audience_kind kind)

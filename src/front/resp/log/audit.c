@@ -4,7 +4,7 @@
 #include "base/escape.h"
 #include "front/resp/core/front_errand.h"
 #include "front/resp/log/log_state.h"
-#include "front/resp/memory/front_node_memory.h"
+#include "front/resp/info/front_node_memory.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/log/audit_words.h"
 

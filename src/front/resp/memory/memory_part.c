@@ -1,7 +1,7 @@
 /* Where the front calls the part `memory` (core/part.h). */
 #include "front/resp/core/front_wrapper.h"
 #include "front/resp/memory/front_memory.h"
-#include "front/resp/memory/front_node_memory.h"
+#include "front/resp/info/front_node_memory.h"
 #include "front/resp/memory/memory_state.h"
 #include "front/resp/routes/routes.h"
 

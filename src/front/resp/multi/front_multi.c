@@ -9,7 +9,7 @@
  * A transaction with keys of several groups is executed by tx/. */
 #include "base/panic.h"
 #include "front/resp/memory/front_growth.h"
-#include "front/resp/memory/front_node_memory.h"
+#include "front/resp/info/front_node_memory.h"
 #include "front/resp/core/front_wrapper.h"
 #include "front/resp/core/resp_writer.h"
 #include "front/resp/multi/multi_state.h"

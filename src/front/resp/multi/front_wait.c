@@ -8,7 +8,7 @@
 #include "base/number.h"
 #include "base/time.h"
 #include "front/resp/core/front_internal.h"
-#include "front/resp/info/front_copies.h"
+#include "front/resp/core/topology/front_copies.h"
 #include "node/node_members.h"
 #include "node/node_shards.h"
 

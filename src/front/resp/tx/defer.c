@@ -10,7 +10,7 @@
  * A shard's refusal is a deferral too. So in a sharded cluster each deferred request is routed anew, and those that go
  * together are those of one group. */
 #include "front/resp/block/block_state.h"
-#include "front/resp/block/span_wait.h"
+#include "front/resp/tx/span_wait.h"
 #include "front/resp/listen/listen_unnoticed.h"
 #include "front/resp/memory/front_memory.h"
 #include "front/resp/core/front_rules.h"

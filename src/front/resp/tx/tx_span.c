@@ -2,7 +2,7 @@
  *
  * The transaction is planned from the encoded command, and keeps a copy of it. If a split aborts the transaction, the
  * coordinator plans the copy again as a new one, and the client notices nothing. */
-#include "front/resp/block/span_wait.h"
+#include "front/resp/tx/span_wait.h"
 #include "front/resp/groups/front_group.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/core/front_wrapper.h"

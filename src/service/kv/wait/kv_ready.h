@@ -1,5 +1,5 @@
 /* KEY_READY asks whether a blocking command would find something at one key, and can wait until it would. It takes
- * nothing. A front builds blocking commands over several shards from it (front/resp/block/span_wait.h).
+ * nothing. A front builds blocking commands over several shards from it (front/resp/tx/span_wait.h).
  *
  * Its arguments are the key, one of the kinds below, a timeout in milliseconds or "" for no waiting, and then the id,
  * the group and the consumer of a command that reads a stream. Those that do not apply are empty.

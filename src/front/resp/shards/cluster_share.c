@@ -4,7 +4,7 @@
  * their slots. */
 #include "contract/tool_name.h"
 #include "front/resp/cluster/cluster.h"
-#include "front/resp/cluster/slot_map.h"
+#include "front/resp/core/topology/slot_map.h"
 #include "service/directory/directory_shards.h"
 
 bool cluster_speaks_for_itself(const struct connection *connection)

@@ -1,5 +1,5 @@
 /* The map from slots to nodes (slot_map.h). */
-#include "front/resp/cluster/slot_map.h"
+#include "front/resp/core/topology/slot_map.h"
 
 #include "base/time.h"
 #include "front/resp/cluster/cluster.h"

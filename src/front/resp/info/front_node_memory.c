@@ -1,5 +1,5 @@
 /* MEMORY STATS, DOCTOR and PURGE for the whole node (front_node_memory.h). */
-#include "front/resp/memory/front_node_memory.h"
+#include "front/resp/info/front_node_memory.h"
 
 #include "front/resp/config/front_config.h"
 #include "front/resp/core/front_text.h"

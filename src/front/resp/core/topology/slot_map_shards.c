@@ -5,7 +5,7 @@
  *
  * The map changes only at the end of a transfer, and leaves out the shards of prefixes. So all nodes make the same one,
  * and a master passes on the commands for the keys that it does not have. */
-#include "front/resp/cluster/slot_map.h"
+#include "front/resp/core/topology/slot_map.h"
 #include "node/node_balance.h"
 #include "service/directory/directory_transfers.h"
 

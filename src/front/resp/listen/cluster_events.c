@@ -1,10 +1,10 @@
 /* Keyspace notifications in cluster mode (cluster_events.h). */
-#include "front/resp/cluster/cluster_events.h"
+#include "front/resp/listen/cluster_events.h"
 
 #include "base/time.h"
 #include "front/resp/cluster/cluster.h"
 #include "front/resp/cluster/cluster_state.h"
-#include "front/resp/cluster/slot_map.h"
+#include "front/resp/core/topology/slot_map.h"
 #include "front/resp/config/config_state.h"
 #include "node/node_members.h"
 #include "node/shard/shard_leaders.h"

@@ -1,6 +1,6 @@
 /* The steps of a blocking command over several shards (span_wait.h). Answers come inside the node's turn, where nothing
  * may be handed in, so they only choose the next step. The command counts as pending until it is answered. */
-#include "front/resp/block/span_wait.h"
+#include "front/resp/tx/span_wait.h"
 
 #include "base/number.h"
 #include "base/time.h"
