@@ -9,6 +9,7 @@
 #include "service/kv/kv.h"
 
 #include "service/kv/call/kv_answer.h"
+#include "service/kv/kv_reclaim.h"
 #include "service/kv/limits/kv_bound.h"
 #include "service/kv/call/kv_call.h"
 #include "service/kv/limits/kv_maxmemory.h"
@@ -17,6 +18,7 @@
 #include "service/kv/kv_rules.h"
 #include "service/kv/listen/kv_listen.h"
 #include "service/kv/lock/kv_lock.h"
+#include "service/kv/script/script_rows.h"
 #include "service/kv/shard/kv_shard.h"
 #include "service/kv/shard/kv_shard_rules.h"
 #include "service/kv/transfer/transfer.h"
@@ -321,7 +323,8 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
     kv->audit.origin = delivery->origin;
     kv_notices_begin(kv, out);
     kv->voice = out->voice;
-    kv_foresee_step(kv);
+    if (kv->foreseen.entries < kv->foreseen.count)
+        kv_fetch_foreseen(kv, kv->foreseen.step);
     kv->shard.serves_read = delivery->read;
     if (!delivery->read)
         advance(kv, delivery);
@@ -359,7 +362,7 @@ static uint64_t digest_entry(struct kv *kv, uint64_t digest, const struct entry 
     if (kv->typed)
         digest = hash_mix(digest, (uint64_t)entry->use << 16 | (uint64_t)entry->type << 8 | entry->encoding);
     if (entry->type == TYPE_STRING)
-        return digest_bytes(kv, digest, entry_value(entry));
+        return digest_bytes(kv, digest, entry_string(kv, entry));
     struct items row = entry_items(kv, entry);
     struct items_cursor cursor = items_from(&row, 0);
     for (struct item item; items_next(&cursor, &item);)

@@ -3,6 +3,7 @@
 
 #include "service/kv/limits/kv_meter.h"
 #include "service/kv/shard/kv_shard.h"
+#include "service/kv/store/kv_snapshot.h"
 
 /* Such a value fits the smallest room for an answer (kv_room.h), and such a command does not make its group busy. */
 enum { KEY_SIZE_MAX = 1024, VALUE_SIZE_MAX = 4096 };
@@ -26,9 +27,9 @@ static bool get(struct kv *kv, const struct spot *spot, struct buffer *reply)
         (void)reply_null(reply);
         return true;
     }
-    struct span value = entry_value(spot->entry);
-    if (spot->entry->type != TYPE_STRING || value.size > VALUE_SIZE_MAX)
+    if (spot->entry->type != TYPE_STRING || entry_value_size(spot->entry) > VALUE_SIZE_MAX)
         return false;
+    struct span value = entry_string(kv, spot->entry);
     kv->figures.hits += kv->asked_here;
     kv->figures.commands.reads++;
     kv_work(kv, 4 + value.size / KV_BYTES_A_STEP);
@@ -58,7 +59,7 @@ static bool set(struct kv *kv, struct spot *spot, struct span value, bool admitt
     if (keeps_shape(kv, spot, value.size)) {
         kv_store_changed(kv, spot);
         kv_work(kv, value.size / KV_BYTES_A_STEP);
-        memcpy(entry_value_bytes(spot->block), value.data, value.size);
+        memcpy(entry_string_bytes(kv, spot->block), value.data, value.size);
     } else if (kv_store_put(&(struct kv_call){.kv = kv, .bytes_max = bytes_max}, spot, value, KV_NEVER) != NULL) {
         return false;
     }

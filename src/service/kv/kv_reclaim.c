@@ -1,6 +1,7 @@
 /* Deleting what has expired: keys, and fields of hashes. Both are absent from their deadline on; here they go, a few
  * with each update, in an order that is a function of the state. */
 #include "service/kv/call/kv_value.h"
+#include "service/kv/kv_reclaim.h"
 #include "service/kv/transfer/transfer.h"
 #include "service/kv/tx/tx_driven.h"
 

@@ -143,7 +143,7 @@ void kv_call_value(struct kv_call *call, const struct entry *entry)
     if (entry == NULL)
         (void)reply_null(call->reply);
     else
-        kv_call_bulk(call, entry_value(entry));
+        kv_call_bulk(call, entry_string(call->kv, entry));
 }
 
 void kv_call_count(struct kv_call *call, int64_t value)

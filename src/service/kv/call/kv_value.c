@@ -2,6 +2,7 @@
 #include "service/kv/call/kv_value.h"
 
 #include "base/panic.h"
+#include "service/kv/store/kv_snapshot.h"
 
 static const enum kv_event_class CLASS_OF_TYPE[TYPE_COUNT] = {
     [TYPE_LIST] = NOTIFY_LIST, [TYPE_SET] = NOTIFY_SET,       [TYPE_ZSET] = NOTIFY_ZSET,

@@ -586,9 +586,9 @@ static struct span token_in(struct span name)
 
 bool once_record_route(struct kv *kv, const struct entry *entry, uint32_t *slot, struct span *key)
 {
-    if (token_in(entry_key(entry)).size == 0 || entry_root(entry) == NULL)
-        return false;
     struct items row = entry_items(kv, entry);
+    if (token_in(entry_key(entry)).size == 0 || row.root == NULL)
+        return false;
     struct span head = items_at(&row, 0).key;
     size_t size = route_size(head, (enum kv_encoding)entry->encoding);
     *slot = size > 0 ? load_u16(head.data + head.size - ROUTE_TAIL_SIZE) % SLOT_COUNT : SLOT_COUNT;

@@ -73,7 +73,8 @@ uint64_t kv_routes_last_serial(const struct kv *kv, uint64_t limit)
             const struct entry *entry = kv_table_next(kv->databases[db]->table, &cursor);
             if (entry == NULL || entry->type != TYPE_QUEUE || !span_begins_with(entry_key(entry), ROUTE_INBOX_PREFIX))
                 continue;
-            uint64_t serial = kv_queue_head(&(struct items){.root = entry_root(entry)}).last_serial;
+            const struct items row = entry_items_view(kv, entry);
+            uint64_t serial = kv_queue_head(&row).last_serial;
             if (serial > last && serial < limit)
                 last = serial;
         }

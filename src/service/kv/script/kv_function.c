@@ -8,6 +8,7 @@
 #include "service/kv/call/kv_glob.h"
 #include "service/kv/script/library_trial.h"
 #include "service/kv/script/script.h"
+#include "service/kv/store/kv_row.h"
 
 static const char LIBRARIES[] = SCRIPT_LIBRARIES, FUNCTIONS[] = SCRIPT_FUNCTIONS, LISTED[] = SCRIPT_LIBRARY_FUNCTIONS;
 
@@ -91,14 +92,14 @@ static bool listed_next(struct items_cursor *cursor, struct span library, struct
 
 static bool library_remove(struct kv *kv, struct span library)
 {
-    if (!script_row_remove(kv, LIBRARIES, library))
+    if (!kv_row_remove(kv, LIBRARIES, (struct item_key){.tail = library}))
         return false;
     struct kv_value listed = kv_value_own(kv, LISTED);
     struct items_cursor cursor = listed_from(&listed.items, library);
     uint64_t first = cursor.rank, count = 0;
     uint8_t lower[SCRIPT_NAME_SIZE_MAX];
     for (struct item function; listed_next(&cursor, library, &function); count++)
-        (void)script_row_remove(kv, FUNCTIONS, script_lower(function.key, lower));
+        (void)kv_row_remove(kv, FUNCTIONS, (struct item_key){.tail = script_lower(function.key, lower)});
     items_erase(kv_value_edit(&listed), first, count);
     kv_value_done(&listed, NULL);
     return true;
@@ -106,9 +107,9 @@ static bool library_remove(struct kv *kv, struct span library)
 
 static void libraries_clear(struct kv *kv)
 {
-    script_row_clear(kv, LIBRARIES);
-    script_row_clear(kv, FUNCTIONS);
-    script_row_clear(kv, LISTED);
+    kv_row_clear(kv, LIBRARIES);
+    kv_row_clear(kv, FUNCTIONS);
+    kv_row_clear(kv, LISTED);
 }
 
 /* Key and value stand in the scratch buffer. */
@@ -399,9 +400,9 @@ void kv_function_stats(struct kv_call *call)
     say(call, "LUA");
     (void)reply_map(call->reply, 2);
     say(call, "libraries_count");
-    kv_call_count(call, (int64_t)script_row_count(call->kv, LIBRARIES));
+    kv_call_count(call, (int64_t)kv_row_count(call->kv, LIBRARIES));
     say(call, "functions_count");
-    kv_call_count(call, (int64_t)script_row_count(call->kv, FUNCTIONS));
+    kv_call_count(call, (int64_t)kv_row_count(call->kv, FUNCTIONS));
 }
 
 void kv_function_kill(struct kv_call *call)

@@ -5,6 +5,7 @@
  *   "evaluated order"     their SHA-1s as keys, oldest first; at most EVALUATED_MAX */
 #include "service/kv/limits/kv_meter.h"
 #include "service/kv/script/script.h"
+#include "service/kv/store/kv_row.h"
 
 static const char LOADED[] = SCRIPT_LOADED, EVALUATED[] = SCRIPT_EVALUATED, ORDER[] = "evaluated order";
 static const char NO_SCRIPT[] = "NOSCRIPT No matching script. Please use EVAL.";
@@ -24,7 +25,7 @@ static void keep_evaluated(struct kv *kv, struct span sha, struct span source)
     struct items *row = kv_value_edit(&order);
     items_insert(row, items_count(row), &(struct item_key){.tail = sha}, (struct span){0});
     if (items_count(row) > EVALUATED_MAX) {
-        (void)script_row_remove(kv, EVALUATED, items_at(row, 0).key);
+        (void)kv_row_remove(kv, EVALUATED, (struct item_key){.tail = items_at(row, 0).key});
         items_erase(row, 0, 1);
     }
     kv_value_done(&order, NULL);
@@ -35,7 +36,7 @@ void kv_scripts_add(struct kv *kv, const struct items *row, bool are_loaded)
     struct items_cursor cursor = items_from(row, 0);
     for (struct item item; items_next(&cursor, &item);) {
         if (are_loaded) {
-            (void)script_row_remove(kv, EVALUATED, item.key);
+            (void)kv_row_remove(kv, EVALUATED, (struct item_key){.tail = item.key});
             script_row_add(kv, LOADED, item.key, item.value);
         } else if (item.key.size == SCRIPT_SHA_SIZE && !source_find(kv, item.key, &(struct span){0})) {
             keep_evaluated(kv, item.key, item.value);
@@ -45,7 +46,7 @@ void kv_scripts_add(struct kv *kv, const struct items *row, bool are_loaded)
 
 uint64_t kv_script_count(const struct kv *kv)
 {
-    return script_row_count(kv, LOADED) + script_row_count(kv, EVALUATED);
+    return kv_row_count(kv, LOADED) + kv_row_count(kv, EVALUATED);
 }
 
 static bool refuse(struct script *script, const char *head, struct span word)
@@ -171,7 +172,7 @@ static void keep_loaded(lua_State *lua)
     uint8_t digits[SCRIPT_SHA_SIZE];
     script_sha(script->job.source, digits);
     struct span sha = span_of(digits, sizeof digits);
-    (void)script_row_remove(script->call->kv, EVALUATED, sha);
+    (void)kv_row_remove(script->call->kv, EVALUATED, (struct item_key){.tail = sha});
     script_row_add(script->call->kv, LOADED, sha, script->job.source);
     kv_call_bulk(script->call, sha);
 }
@@ -220,9 +221,9 @@ void kv_script_flush(struct kv_call *call)
         kv_call_error(call, "ERR SCRIPT FLUSH only support SYNC|ASYNC option");
         return;
     }
-    script_row_clear(call->kv, LOADED);
-    script_row_clear(call->kv, EVALUATED);
-    script_row_clear(call->kv, ORDER);
+    kv_row_clear(call->kv, LOADED);
+    kv_row_clear(call->kv, EVALUATED);
+    kv_row_clear(call->kv, ORDER);
     kv_call_ok(call);
 }
 

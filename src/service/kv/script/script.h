@@ -211,8 +211,5 @@ bool script_row_get(struct kv *kv, const char *row, struct span key, struct span
 /* Adds what is not there. */
 void script_row_add(struct kv *kv, const char *row, struct span key, struct span value);
 /* False: it was not there. */
-bool script_row_remove(struct kv *kv, const char *row, struct span key);
-void script_row_clear(struct kv *kv, const char *row);
-uint64_t script_row_count(const struct kv *kv, const char *row);
 
 #endif

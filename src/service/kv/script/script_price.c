@@ -67,7 +67,7 @@ static uint64_t units_of(const struct script *script, struct span key, enum reac
     if (entry == NULL)
         return 0;
     if (entry->type == TYPE_STRING)
-        return 1 + entry_value(entry).size / 16;
+        return 1 + entry_value_size(entry) / 16;
     struct items row = entry_items(script->call->kv, entry);
     return reach == STRINGS || reach == PRODUCT ? 0 : items_count(&row);
 }
@@ -132,7 +132,7 @@ static uint64_t bytes_searched(const struct script *script, const struct command
     for (size_t i = 0; i < sizeof words / sizeof words[0] && rest.size > 0; i++)
         (void)argument_next(&rest, &words[i]);
     const struct entry *entry = kv_find(script->call->kv, script->db, words[0]).entry;
-    int64_t size = entry == NULL ? 0 : (int64_t)entry_value(entry).size;
+    int64_t size = entry == NULL ? 0 : (int64_t)entry_value_size(entry);
     int64_t per_byte = kv_argument_is(range[2], "bit") ? 8 : 1, first = byte_at(range[0], 0, per_byte, size);
     int64_t last = command->op == OP_BITPOS && answer >= 0 ? answer / 8 : byte_at(range[1], size, per_byte, size);
     return last > first ? (uint64_t)(last - first) : 0;

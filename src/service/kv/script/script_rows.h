@@ -12,6 +12,7 @@
 
 struct kv;
 
+uint64_t kv_script_count(const struct kv *kv);
 /* Adds the scripts that are missing here, from another group's row SCRIPT_LOADED or SCRIPT_EVALUATED. */
 void kv_scripts_add(struct kv *kv, const struct items *row, bool are_loaded);
 

@@ -12,7 +12,7 @@
 #ifndef LOCKSTEP_SERVICE_KV_BASE_ROWS_H
 #define LOCKSTEP_SERVICE_KV_BASE_ROWS_H
 
-#include "service/kv/kv_state.h"
+#include "service/kv/store/kv_snapshot.h"
 
 /* Notes that the base has this value, and returns the numbers for its items. It gets none if it is too small to be
  * worth that, or if the heap is full. */

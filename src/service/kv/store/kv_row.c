@@ -3,8 +3,7 @@
 
 struct items kv_row_items(const struct kv *kv, const char *row)
 {
-    const struct entry *entry = kv_store_find(kv, KV_OWN, span_string(row)).entry;
-    return (struct items){.root = entry != NULL ? entry_root(entry) : NULL};
+    return entry_items_view(kv, kv_store_find(kv, KV_OWN, span_string(row)).entry);
 }
 
 uint64_t kv_row_count(const struct kv *kv, const char *row)

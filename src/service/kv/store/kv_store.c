@@ -7,6 +7,7 @@
 #include "base/panic.h"
 #include "service/kv/limits/kv_meter.h"
 #include "service/kv/kv_rules.h"
+#include "service/kv/store/kv_snapshot.h"
 #include "service/kv/store/kv_use.h"
 #include "service/kv/call/kv_value.h"
 #include "service/kv/shard/kv_shard.h"
@@ -46,6 +47,11 @@ static uint64_t row_charge(struct items row)
 uint64_t kv_store_charge_in(struct item_pool *pool, const struct entry *entry)
 {
     return entry == NULL ? 0 : block_charge(entry) + row_charge((struct items){pool, entry_root(entry)});
+}
+
+uint64_t kv_store_charge(struct kv *kv, const struct entry *entry)
+{
+    return kv_store_charge_in(&kv->pool, entry);
 }
 
 /* The index by slot, if it has that key or will. */

@@ -2,6 +2,7 @@
 #include "service/kv/wait/kv_waiter.h"
 
 #include "base/panic.h"
+#include "service/kv/store/kv_row.h"
 
 enum { RECORD_HEAD_SIZE = 24, ASKER_SIZE = 12, PLACE_KEY_SIZE = 9, PLACE_LINE_SIZE = 10, PLACE_HEAD_SIZE = 18 };
 
@@ -255,8 +256,7 @@ static bool waiter_has_prefix(const struct waiter *waiter, struct span prefix)
 
 bool kv_wait_has_prefix(const struct kv *kv, struct span prefix)
 {
-    const struct entry *row = kv_store_find(kv, KV_OWN, span_string(WAITERS)).entry;
-    const struct items waiters = {.root = row != NULL ? entry_root(row) : NULL};
+    const struct items waiters = kv_row_items(kv, WAITERS);
     struct items_cursor cursor = items_from(&waiters, 0);
     for (struct item item; items_next(&cursor, &item);) {
         const struct waiter waiter = waiter_in(item);

@@ -39,13 +39,13 @@ struct target {
 
 static bool field_set(struct kv_call *call, struct target *target, struct bit_field field, int64_t value)
 {
-    struct span old = spot_string(&target->spot);
+    struct span old = spot_string(call->kv, &target->spot);
     if (old.size >= target->size_min && field_get(field, old) == value)
         return true;
     uint64_t size = old.size > target->size_min ? old.size : target->size_min, first = field.offset / 8;
     if (kv_call_failed(call, kv_store_patch(call, &target->spot, size, first, field_end_bytes(field) - first)))
         return false;
-    uint8_t *bytes = entry_value_bytes(target->spot.entry);
+    uint8_t *bytes = entry_string_bytes(call->kv, target->spot.entry);
     for (uint64_t at = field.offset + field.bits, rest = (uint64_t)value; at-- > field.offset; rest >>= 1) {
         unsigned mask = 0x80u >> at % 8;
         bytes[at / 8] = (uint8_t)(rest & 1 ? bytes[at / 8] | mask : bytes[at / 8] & ~mask);
@@ -71,7 +71,7 @@ void kv_getbit(struct kv_call *call)
     struct spot spot = kv_call_look(call);
     struct bit_field field = {.bits = 1};
     if (offset_read(call, kv_call_next(call), 1, &field) && kv_call_holds(call, &spot, TYPE_STRING))
-        kv_call_count(call, bit_at(spot_string(&spot), field.offset));
+        kv_call_count(call, bit_at(spot_string(call->kv, &spot), field.offset));
 }
 
 void kv_setbit(struct kv_call *call)
@@ -84,7 +84,7 @@ void kv_setbit(struct kv_call *call)
         !kv_call_holds(call, &target.spot, TYPE_STRING))
         return;
     target.size_min = field_end_bytes(field);
-    kv_call_count(call, bit_at(spot_string(&target.spot), field.offset));
+    kv_call_count(call, bit_at(spot_string(call->kv, &target.spot), field.offset));
     (void)field_set(call, &target, field, bit);
 }
 
@@ -163,7 +163,7 @@ static bool step_apply(const struct step *step, int64_t *value)
 
 static bool step_run(struct kv_call *call, struct target *target, const struct step *step)
 {
-    int64_t old = field_get(step->field, spot_string(&target->spot)), value = old;
+    int64_t old = field_get(step->field, spot_string(call->kv, &target->spot)), value = old;
     if (step->verb == VERB_GET || step_apply(step, &value))
         kv_call_count(call, step->verb == VERB_INCRBY ? value : old);
     else

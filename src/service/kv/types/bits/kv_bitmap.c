@@ -87,7 +87,7 @@ void kv_bitcount(struct kv_call *call)
     uint64_t begin, end;
     if (!range_read(call, call->argc - 1, &range) || !kv_call_holds(call, &spot, TYPE_STRING))
         return;
-    struct span bytes = spot_string(&spot);
+    struct span bytes = spot_string(call->kv, &spot);
     bool crossed = range.first < 0 && range.first > range.last;
     if (crossed || !range_bits(&range, bytes, &begin, &end))
         begin = end = 0;
@@ -124,7 +124,8 @@ void kv_bitpos(struct kv_call *call)
     if (bit != 0 && bit != 1)
         kv_call_error(call, "ERR The bit argument must be 1 or 0.");
     else if (range_read(call, call->argc - 2, &range) && kv_call_holds(call, &spot, TYPE_STRING))
-        kv_call_count(call, spot.entry == NULL ? -bit : first_bit(call->kv, spot_string(&spot), &range, bit == 1));
+        kv_call_count(call,
+                      spot.entry == NULL ? -bit : first_bit(call->kv, spot_string(call->kv, &spot), &range, bit == 1));
 }
 
 /* ---- BITOP ---- */
@@ -182,7 +183,7 @@ static bool sources_measure(struct kv_call *call, struct sizes *out)
         struct spot spot = kv_call_look(call);
         if (!kv_call_holds(call, &spot, TYPE_STRING))
             return false;
-        size_t size = spot_string(&spot).size;
+        size_t size = spot.entry != NULL ? entry_value_size(spot.entry) : 0;
         out->least = size < out->least ? size : out->least;
         out->greatest = size > out->greatest ? size : out->greatest;
         sum += size;
@@ -195,7 +196,7 @@ static bool sources_measure(struct kv_call *call, struct sizes *out)
 static struct span next_source(struct kv_call *call)
 {
     struct spot source = kv_call_find(call, kv_call_next(call));
-    return spot_string(&source);
+    return spot_string(call->kv, &source);
 }
 
 static void combine_with_first(struct kv_call *call, enum operation operation, uint8_t *result, size_t size)

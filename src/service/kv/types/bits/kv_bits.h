@@ -5,9 +5,9 @@
 #include "service/kv/call/kv_call.h"
 
 /* Of a spot that holds a string; empty for an absent key. */
-static inline struct span spot_string(const struct spot *spot)
+static inline struct span spot_string(const struct kv *kv, const struct spot *spot)
 {
-    return spot->entry == NULL ? span_of("", 0) : entry_value(spot->entry);
+    return spot->entry == NULL ? span_of("", 0) : entry_string(kv, spot->entry);
 }
 
 /* Bit 0 is the highest of the first byte; those behind the end are clear. */

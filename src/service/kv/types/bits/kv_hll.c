@@ -7,9 +7,9 @@ static bool holds_hll(struct kv_call *call, const struct spot *spot, bool *dense
 {
     if (!kv_call_holds(call, spot, TYPE_STRING))
         return false;
-    enum hll_form form = spot->entry == NULL ? HLL_SPARSE : hll_form(spot_string(spot));
+    enum hll_form form = spot->entry == NULL ? HLL_SPARSE : hll_form(spot_string(call->kv, spot));
     bool walks = form != HLL_DENSE || call->spec->op != OP_PFADD;
-    kv_work(call->kv, walks ? spot_string(spot).size / 2 : 0);
+    kv_work(call->kv, walks ? spot_string(call->kv, spot).size / 2 : 0);
     *dense |= form == HLL_DENSE;
     return !kv_call_failed(call, form == HLL_FOREIGN   ? "WRONGTYPE Key is not a valid HyperLogLog string value."
                                  : form == HLL_DAMAGED ? "INVALIDOBJ Corrupted HLL object detected"
@@ -30,12 +30,12 @@ static const char *add_in_place(struct kv_call *call, struct spot *spot, bool *c
 {
     while (kv_call_more(call)) {
         struct hll_mark mark = hll_mark_of(kv_call_next(call));
-        if (hll_dense_has(spot_string(spot).data, mark))
+        if (hll_dense_has(spot_string(call->kv, spot).data, mark))
             continue;
         const char *error = *changed ? NULL : kv_store_patch(call, spot, HLL_DENSE_SIZE, 0, HLL_DENSE_SIZE);
         if (error != NULL)
             return error;
-        hll_dense_put(entry_value_bytes(spot->entry), mark);
+        hll_dense_put(entry_string_bytes(call->kv, spot->entry), mark);
         *changed = true;
     }
     return NULL;
@@ -60,7 +60,7 @@ static const char *add_to_copy(struct kv_call *call, struct spot *spot, bool *ch
 {
     enum { MANY = 64 };
     struct hll hll;
-    hll_open(&hll, spot_string(spot), sparse_size_max(call));
+    hll_open(&hll, spot_string(call->kv, spot), sparse_size_max(call));
     if (call->argc > MANY)
         add_many(call, &hll, changed);
     while (kv_call_more(call))
@@ -90,7 +90,7 @@ static bool merge_keys(struct kv_call *call, uint8_t registers[HLL_REGISTERS], b
         if (!holds_hll(call, &spot, dense))
             return false;
         if (spot.entry != NULL)
-            hll_merge(registers, spot_string(&spot));
+            hll_merge(registers, spot_string(call->kv, &spot));
     }
     return true;
 }
@@ -102,7 +102,7 @@ void kv_pfcount(struct kv_call *call)
     if (call->argc == 1) {
         struct spot spot = kv_call_look(call);
         if (holds_hll(call, &spot, &dense))
-            kv_call_count(call, spot.entry == NULL ? 0 : hll_count(spot_string(&spot)));
+            kv_call_count(call, spot.entry == NULL ? 0 : hll_count(spot_string(call->kv, &spot)));
     } else if (merge_keys(call, registers, &dense)) {
         kv_call_count(call, hll_count_registers(registers));
     }
@@ -118,7 +118,7 @@ void kv_pfmerge(struct kv_call *call)
     call->rest = keys;
     struct spot target = kv_call_find(call, kv_call_next(call));
     struct hll hll;
-    hll_open(&hll, spot_string(&target), dense ? 0 : sparse_size_max(call));
+    hll_open(&hll, spot_string(call->kv, &target), dense ? 0 : sparse_size_max(call));
     hll_assign(&hll, registers);
     if (kv_call_failed(call, store(call, &target, &hll)))
         return;

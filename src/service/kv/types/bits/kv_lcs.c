@@ -96,9 +96,10 @@ static void answer_positions(struct kv_call *call, const struct lcs *lcs)
 static bool string_read(struct kv_call *call, struct span *out)
 {
     struct spot spot = kv_call_look(call);
-    *out = spot_string(&spot);
-    return spot.entry == NULL || spot.entry->type == TYPE_STRING ||
-           !kv_call_failed(call, "ERR The specified keys must contain string values");
+    if (spot.entry != NULL && spot.entry->type != TYPE_STRING)
+        return !kv_call_failed(call, "ERR The specified keys must contain string values");
+    *out = spot_string(call->kv, &spot);
+    return true;
 }
 
 /* A short side costs as much as a whole word. */

@@ -12,14 +12,14 @@ static const struct entry *entry_asked(struct kv_call *call)
     return entry;
 }
 
-static const char *encoding_name(const struct entry *entry)
+static const char *encoding_name(const struct kv *kv, const struct entry *entry)
 {
     enum { EMBEDDED_SIZE_MAX = 44 };
     int64_t number;
     if (entry->type == TYPE_STRING && entry_value_size(entry) > EMBEDDED_SIZE_MAX)
         return "raw";
     if (entry->type == TYPE_STRING)
-        return number_parse_i64(entry_value(entry), &number) ? "int" : "embstr";
+        return number_parse_i64(entry_string(kv, entry), &number) ? "int" : "embstr";
     if (entry->type == TYPE_STREAM || entry->type == TYPE_QUEUE)
         return kv_type_name((enum kv_type)entry->type);
     if (entry->encoding != ENCODING_INDEXED)
@@ -31,7 +31,7 @@ void kv_object_encoding(struct kv_call *call)
 {
     const struct entry *entry = entry_asked(call);
     if (entry != NULL)
-        kv_call_bulk(call, span_string(encoding_name(entry)));
+        kv_call_bulk(call, span_string(encoding_name(call->kv, entry)));
 }
 
 void kv_object_refcount(struct kv_call *call)

@@ -124,7 +124,7 @@ static struct span fetch(struct sort *sort, struct span pattern, struct span ele
     if (spot.entry == NULL || spot.entry->type != (in_hash ? TYPE_HASH : TYPE_STRING))
         return (struct span){0};
     if (!in_hash)
-        return entry_value(spot.entry);
+        return entry_string(sort->call->kv, spot.entry);
     struct kv_value hash = kv_value_at(sort->call->kv, &spot, TYPE_HASH);
     struct kv_field field;
     return kv_hash_get(&hash, kv_key_name(pattern, arrow + 2), &field) ? field.value : (struct span){0};

@@ -48,18 +48,19 @@ bool kv_comparison_check(struct kv_call *call, enum kv_condition condition, cons
         return true;
     if (expected.size != DIGEST_SIZE)
         return !kv_call_failed(call, "ERR must be exactly 16 hexadecimal characters");
-    return may_hash(call, entry_value(spot->entry));
+    return may_hash(call, entry_string(call->kv, spot->entry));
 }
 
-bool kv_comparison_holds(enum kv_condition condition, const struct spot *spot, struct span expected)
+bool kv_comparison_holds(const struct kv_call *call, enum kv_condition condition, const struct spot *spot,
+                         struct span expected)
 {
     bool equal = false;
     if (spot->entry != NULL && compares_digest(condition)) {
         char digest[DIGEST_SIZE + 1];
-        digest_print(entry_value(spot->entry), digest);
+        digest_print(entry_string(call->kv, spot->entry), digest);
         equal = kv_argument_is(expected, digest);
     } else if (spot->entry != NULL) {
-        equal = span_equal(entry_value(spot->entry), expected);
+        equal = span_equal(entry_string(call->kv, spot->entry), expected);
     }
     return equal == (condition == CONDITION_IFEQ || condition == CONDITION_IFDEQ);
 }
@@ -70,7 +71,7 @@ static void delete_if(struct kv_call *call, enum kv_condition condition, struct 
     struct span expected = kv_call_next(call);
     if (!kv_comparison_check(call, condition, spot, expected))
         return;
-    bool holds = kv_comparison_holds(condition, spot, expected);
+    bool holds = kv_comparison_holds(call, condition, spot, expected);
     if (!holds || kv_call_delete(call, spot))
         kv_call_count(call, holds);
 }
@@ -112,9 +113,9 @@ void kv_digest(struct kv_call *call)
         kv_call_null(call);
         return;
     }
-    if (!may_hash(call, entry_value(spot.entry)))
+    if (!may_hash(call, entry_string(call->kv, spot.entry)))
         return;
     char digest[DIGEST_SIZE + 1];
-    digest_print(entry_value(spot.entry), digest);
+    digest_print(entry_string(call->kv, spot.entry), digest);
     kv_call_bulk(call, span_of(digest, DIGEST_SIZE));
 }

@@ -24,6 +24,7 @@ bool kv_comparison_check(struct kv_call *call, enum kv_condition condition, cons
                          struct span expected);
 
 /* Compares a key that has passed that check. A key that does not exist differs from everything. */
-bool kv_comparison_holds(enum kv_condition condition, const struct spot *spot, struct span expected);
+bool kv_comparison_holds(const struct kv_call *call, enum kv_condition condition, const struct spot *spot,
+                         struct span expected);
 
 #endif

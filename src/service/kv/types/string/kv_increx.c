@@ -104,11 +104,12 @@ static bool read_options(struct kv_call *call, struct increment *increment)
 
 /* --- Arithmetic. Both functions return an error, or NULL. --- */
 
-static const char *add_integers(const struct increment *increment, const struct entry *entry, struct outcome *out)
+static const char *add_integers(const struct kv *kv, const struct increment *increment, const struct entry *entry,
+                                struct outcome *out)
 {
     int64_t old = 0, sum, by = increment->by.integer;
     int64_t lower = increment->lower.amount.integer, upper = increment->upper.amount.integer;
-    if (entry != NULL && !number_parse_i64(entry_value(entry), &old))
+    if (entry != NULL && !number_parse_i64(entry_string(kv, entry), &old))
         return KV_ERROR_INTEGER;
     bool overflows = ckd_add(&sum, old, by);
     bool above = overflows ? by > 0 : sum > upper, below = overflows ? by < 0 : sum < lower;
@@ -121,7 +122,7 @@ static const char *add_reals(struct kv *kv, const struct increment *increment, c
                              struct outcome *out)
 {
     union kv_float old = {0}, lower = increment->lower.amount.real, upper = increment->upper.amount.real;
-    if (entry != NULL && !kv_float_parse(kv, entry_value(entry), &old))
+    if (entry != NULL && !kv_float_parse(kv, entry_string(kv, entry), &old))
         return KV_ERROR_FLOAT;
     if (!kv_float_is_finite(kv, old))
         return "ERR value cannot be Infinity";
@@ -182,7 +183,7 @@ void kv_increx(struct kv_call *call)
     struct spot spot = kv_call_find(call, key);
     if (!kv_call_holds(call, &spot, TYPE_STRING) ||
         kv_call_failed(call, increment.is_real ? add_reals(call->kv, &increment, spot.entry, &outcome)
-                                               : add_integers(&increment, spot.entry, &outcome)))
+                                               : add_integers(call->kv, &increment, spot.entry, &outcome)))
         return;
     if (!outcome.refused && !store(call, &increment, &spot, outcome.value))
         return;

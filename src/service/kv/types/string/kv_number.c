@@ -15,7 +15,7 @@ static void add_integer(struct kv_call *call, struct spot *spot, int64_t by)
     int64_t value = 0;
     if (!kv_call_holds(call, spot, TYPE_STRING))
         return;
-    if (spot->entry != NULL && !kv_call_integer(call, entry_value(spot->entry), &value))
+    if (spot->entry != NULL && !kv_call_integer(call, entry_string(call->kv, spot->entry), &value))
         return;
     if (by < 0 ? value < INT64_MIN - by : value > INT64_MAX - by) {
         kv_call_error(call, KV_ERROR_OVERFLOW);
@@ -66,7 +66,7 @@ void kv_incrbyfloat(struct kv_call *call)
     union kv_float value = {0}, by;
     if (!kv_call_holds(call, &spot, TYPE_STRING))
         return;
-    if ((spot.entry != NULL && !kv_float_parse(kv, entry_value(spot.entry), &value)) ||
+    if ((spot.entry != NULL && !kv_float_parse(kv, entry_string(call->kv, spot.entry), &value)) ||
         !kv_float_parse(kv, kv_call_next(call), &by)) {
         kv_call_error(call, KV_ERROR_FLOAT);
         return;

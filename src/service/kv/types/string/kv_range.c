@@ -17,7 +17,7 @@ static void write_part(struct kv_call *call, struct spot *spot, uint64_t offset,
     if (kv_call_failed(call, kv_store_patch(call, spot, size, offset, part.size)))
         return;
     if (part.size > 0)
-        memcpy(entry_value_bytes(spot->entry) + offset, part.data, part.size);
+        memcpy(entry_string_bytes(call->kv, spot->entry) + offset, part.data, part.size);
     kv_notify(call->kv, spot, NOTIFY_STRING, call->spec->name);
     kv_call_count(call, (int64_t)size);
 }
@@ -65,7 +65,7 @@ void kv_getrange(struct kv_call *call)
     kv_call_looked(call, &spot);
     if (!kv_call_holds(call, &spot, TYPE_STRING))
         return;
-    struct span value = spot.entry == NULL ? span_of(NULL, 0) : entry_value(spot.entry);
+    struct span value = spot.entry == NULL ? span_of(NULL, 0) : entry_string(call->kv, spot.entry);
     int64_t size = (int64_t)value.size;
     bool crossed = start < 0 && end < 0 && start > end;
     start = from_beginning(start, size);

@@ -27,10 +27,10 @@ void kv_get(struct kv_call *call)
     answer_string(call, &spot);
 }
 
-static bool condition_holds(const struct kv_options *options, const struct spot *spot)
+static bool condition_holds(const struct kv_call *call, const struct kv_options *options, const struct spot *spot)
 {
     if (options->condition >= CONDITION_IFEQ)
-        return kv_comparison_holds(options->condition, spot, options->expected);
+        return kv_comparison_holds(call, options->condition, spot, options->expected);
     return options->condition != (spot->entry != NULL ? CONDITION_NX : CONDITION_XX);
 }
 
@@ -49,7 +49,7 @@ void kv_set(struct kv_call *call)
         return;
     if (options.get && !answer_string(call, &spot))
         return;
-    if (!condition_holds(&options, &spot)) {
+    if (!condition_holds(call, &options, &spot)) {
         if (!options.get)
             kv_call_value(call, NULL);
         return;
@@ -206,7 +206,7 @@ static bool condition_holds_for_all(struct kv_call *call, const struct kv_option
 {
     for (struct span key, value; argument_next(&pairs, &key) && argument_next(&pairs, &value);) {
         struct spot spot = kv_call_find(call, key);
-        if (!condition_holds(options, &spot))
+        if (!condition_holds(call, options, &spot))
             return false;
     }
     return true;
