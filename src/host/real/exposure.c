@@ -1,8 +1,8 @@
 /* The ports that give etcd's keys away (exposure.h). */
 #include "host/real/exposure.h"
 
+#include "access/figure_writer.h"
 #include "access/range_rights.h"
-#include "front/resp/core/front_text.h"
 #include "front/resp/rights/front_secrets.h"
 #include "host/real/host_internal.h"
 
@@ -98,7 +98,10 @@ void exposure_tell(struct real_host *host)
 void exposure_print(const struct real_host *host, struct buffer *out)
 {
     const struct exposure exposure = look(host);
-    front_print(out, ",\"exposure\":{\"guards_etcd\":%d,\"redis_port\":%d,\"etcd_port\":%d,\"peer_port\":%d}",
-                exposure.guards_etcd, (exposure.open & OPEN_REDIS) != 0, (exposure.open & OPEN_ETCD) != 0,
-                (exposure.open & OPEN_PEER) != 0);
+    FIGURES_IN (out, .exposure) {
+        figure_put(out, .exposure.guards_etcd, exposure.guards_etcd);
+        figure_put(out, .exposure.redis_port, (exposure.open & OPEN_REDIS) != 0);
+        figure_put(out, .exposure.etcd_port, (exposure.open & OPEN_ETCD) != 0);
+        figure_put(out, .exposure.peer_port, (exposure.open & OPEN_PEER) != 0);
+    }
 }

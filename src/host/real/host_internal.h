@@ -4,6 +4,7 @@
 #ifndef LOCKSTEP_HOST_REAL_HOST_INTERNAL_H
 #define LOCKSTEP_HOST_REAL_HOST_INTERNAL_H
 
+#include "access/figure_table.h"
 #include "contract/settings.h"
 #include "contract/spec.h"
 #include "front/resp/config/front_tls.h"
@@ -292,7 +293,7 @@ bool host_backup_saved(void *context, char *why, size_t why_size);
 /* For front_host.figures. */
 void host_print_figures(void *context, struct buffer *out);
 /* A member of a JSON object, behind a comma: the path from the root. Nothing for an empty one. */
-void host_print_path(struct buffer *out, const char *name, const char *path);
+void host_print_path(struct buffer *out, struct figure figure, const char *path);
 
 /* ---- host_join.c: 0, or a negative error with a sentence ---- */
 

@@ -1,10 +1,8 @@
 /* Where the loop's time goes (stopwatch.h). */
 #include "host/real/stopwatch.h"
 
-#include <inttypes.h>
-
+#include "access/figure_writer.h"
 #include "base/hash.h"
-#include "front/resp/core/front_text.h"
 #include "host/real/clock.h"
 
 void stopwatch_lap(struct stopwatch *watch, enum way_step step)
@@ -31,10 +29,14 @@ void stopwatch_pass(struct stopwatch *watch)
 
 void stopwatch_print(const struct stopwatch *watch, struct buffer *out)
 {
-    static const char *const names[WAY_STEPS] = {"poll", "receive", "turn", "send", "answer", "write"};
-    front_print(out, "\"passes\":%" PRIu64 ",\"cpu_us\":%" PRId64, watch->passes,
-                clock_processor_ns(CLOCK_PROCESS_CPUTIME_ID) / NS_PER_US);
+    static const struct figure steps[WAY_STEPS] = {FIGURE_ENTRY(.way.poll),   FIGURE_ENTRY(.way.receive),
+                                                   FIGURE_ENTRY(.way.turn),   FIGURE_ENTRY(.way.send),
+                                                   FIGURE_ENTRY(.way.answer), FIGURE_ENTRY(.way.write)};
+    figure_put(out, .way.passes, watch->passes);
+    figure_put(out, .way.cpu_us, clock_processor_ns(CLOCK_PROCESS_CPUTIME_ID) / NS_PER_US);
     for (int step = 0; step < WAY_STEPS; step++)
-        front_print(out, ",\"%s\":{\"took_us\":%" PRId64 ",\"cpu_us\":%" PRId64 "}", names[step],
-                    watch->took_ns[step] / NS_PER_US, watch->cpu_ns[step] / NS_PER_US);
+        FIGURES_UNDER (out, steps[step]) {
+            figure_put(out, .way_step->took_us, watch->took_ns[step] / NS_PER_US);
+            figure_put(out, .way_step->cpu_us, watch->cpu_ns[step] / NS_PER_US);
+        }
 }

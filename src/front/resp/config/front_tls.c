@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "access/figure_writer.h"
 #include "front/resp/config/config_state.h"
 #include "front/resp/config/front_config.h"
 #include "front/resp/core/front_text.h"
@@ -98,6 +99,7 @@ void front_tls_print(struct front *front, struct buffer *out)
                 (unsigned long long)state.failed_handshakes);
     if (!state.has_certificate)
         return;
-    front_print(out, "tls_certificate_expires_in_seconds:%lld\r\ntls_certificate_status:%s\r\ntls_reload_failed:%d\r\n",
-                (long long)state.expires_in_s, state.validity, state.reload_error[0] != '\0');
+    figure_put_line(out, .info.tls_certificate_expires_in_seconds, state.expires_in_s);
+    front_print(out, "tls_certificate_status:%s\r\n", state.validity);
+    figure_put_line(out, .info.tls_reload_failed, state.reload_error[0] != '\0');
 }

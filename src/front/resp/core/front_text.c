@@ -40,27 +40,6 @@ void front_print_escaped(struct buffer *out, struct span text, const char *also)
     }
 }
 
-void front_print_json(struct buffer *out, struct span text)
-{
-    (void)buffer_append(out, "\"", 1);
-    while (text.size > 0) {
-        size_t size = utf8_size(text);
-        uint8_t c = text.data[0];
-        if (size == 0)
-            (void)buffer_append(out, "\xef\xbf\xbd", 3);
-        else if (c == '"' || c == '\\')
-            front_print(out, "\\%c", c);
-        else if (c < ' ' || c == 0x7f || (c == 0xc2 && text.data[1] < 0xa0)) /* these control terminals */
-            front_print(out, "\\u%04x", text.data[size - 1]);
-        else
-            (void)buffer_append(out, text.data, size);
-        size_t step = size == 0 ? 1 : size;
-        text.data += step;
-        text.size -= step;
-    }
-    (void)buffer_append(out, "\"", 1);
-}
-
 static uint8_t lower_of(uint8_t c)
 {
     return c >= 'A' && c <= 'Z' ? (uint8_t)(c + ('a' - 'A')) : c;

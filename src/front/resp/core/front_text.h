@@ -16,9 +16,6 @@ void front_print(struct buffer *out, const char *format, ...);
 /* Appends a text that somebody else has chosen, escaped as escape_text does it (base/escape.h). */
 void front_print_escaped(struct buffer *out, struct span text, const char *also);
 
-/* Appends a JSON string in quotes. Bytes that are not UTF-8 text become U+FFFD. */
-void front_print_json(struct buffer *out, struct span text);
-
 /* Does the whole text match the glob pattern (*, ?, [a-z], [^a], \x), letters in any case? Time at most proportional
  * to the product of the sizes. */
 bool front_glob(struct span pattern, struct span text);

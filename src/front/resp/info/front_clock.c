@@ -1,12 +1,12 @@
 /* The node's clock against the others' (front_clock.h). */
 #include "front/resp/info/front_clock.h"
 
+#include "access/figure_writer.h"
 #include "base/time.h"
-#include "front/resp/core/front_text.h"
 #include "node/capabilities.h"
 
 struct named {
-    const char *name;
+    struct figure figure;
     int64_t value;
     bool known;
 };
@@ -21,27 +21,28 @@ static int64_t error_us(int64_t error_ns)
 
 static void name_figures(struct clock_figure offset_ns, struct clock_figure drift_ppb, struct named out[4])
 {
-    out[0] = (struct named){"offset_us", offset_ns.value / NS_PER_US, offset_ns.known};
-    out[1] = (struct named){"offset_error_us", error_us(offset_ns.error), offset_ns.known};
-    out[2] = (struct named){"drift_ppb", drift_ppb.value, drift_ppb.known};
-    out[3] = (struct named){"drift_error_ppb", drift_ppb.error, drift_ppb.known};
+    out[0] = (struct named){FIGURE(.clock.offset_us), offset_ns.value / NS_PER_US, offset_ns.known};
+    out[1] = (struct named){FIGURE(.clock.offset_error_us), error_us(offset_ns.error), offset_ns.known};
+    out[2] = (struct named){FIGURE(.clock.drift_ppb), drift_ppb.value, drift_ppb.known};
+    out[3] = (struct named){FIGURE(.clock.drift_error_ppb), drift_ppb.error, drift_ppb.known};
 }
 
 static void name_report(const struct clock_report *report, struct named out[FIGURES])
 {
     name_figures(report->offset_ns, report->drift_ppb, out);
-    out[4] = (struct named){"bound_us", error_us(report->bound_ns), report->offset_ns.known};
-    out[5] = (struct named){"compared", report->compared, true};
-    out[6] = (struct named){"truechimers", report->truechimers, true};
+    out[4] = (struct named){FIGURE(.clock.bound_us), error_us(report->bound_ns), report->offset_ns.known};
+    out[5] = (struct named){FIGURE(.clock.compared), report->compared, true};
+    out[6] = (struct named){FIGURE(.clock.truechimers), report->truechimers, true};
 }
 
 static void print_object(bool falseticker, const struct named *figures, size_t count, struct buffer *out)
 {
-    front_print(out, ",\"clock\":{\"falseticker\":%s", falseticker ? "true" : "false");
-    for (const struct named *figure = figures; figure < figures + count; figure++)
-        if (figure->known)
-            front_print(out, ",\"%s\":%lld", figure->name, (long long)figure->value);
-    front_print(out, "}");
+    FIGURES_IN (out, .clock) {
+        figure_put(out, .clock.falseticker, falseticker);
+        for (const struct named *named = figures; named < figures + count; named++)
+            if (named->known)
+                figure_write_signed(out, named->figure, named->value);
+    }
 }
 
 void front_print_clock(const struct clock_report *report, struct buffer *out)
@@ -73,12 +74,12 @@ void front_lockstep_clock(struct front_call *call, struct buffer *reply)
         return;
     }
     const struct clock_report report = node_clock_report(call->front->node);
-    struct named figures[FIGURES + 2] = {{"time_us", front_wall_ns(call->front) / NS_PER_US, true}};
+    struct named figures[FIGURES + 2] = {{FIGURE(.clock.time_us), front_wall_ns(call->front) / NS_PER_US, true}};
     name_report(&report, figures + 1);
-    figures[FIGURES + 1] = (struct named){"falseticker", report.falseticker, true};
+    figures[FIGURES + 1] = (struct named){FIGURE(.clock.falseticker), report.falseticker, true};
     (void)reply_map(reply, FIGURES + 2);
     for (const struct named *figure = figures; figure < figures + FIGURES + 2; figure++) {
-        (void)reply_bulk(reply, span_string(figure->name));
+        (void)reply_bulk(reply, span_string(figure_name(figure->figure)));
         (void)(figure->known ? reply_integer(reply, figure->value) : reply_null(reply));
     }
 }

@@ -2,15 +2,12 @@
 #ifndef LOCKSTEP_FRONT_FRONT_FIGURES_H
 #define LOCKSTEP_FRONT_FRONT_FIGURES_H
 
-#include "base/durations.h"
 #include "front/resp/core/front.h"
 
 /* The JSON of LOCKSTEP STATUS. */
 void front_print_status(struct front *front, struct buffer *out);
 /* The text of INFO EVERYTHING. */
 void front_print_info(struct front *front, struct buffer *out);
-/* A comma and a member of a JSON object. */
-void front_print_durations(struct buffer *out, const char *name, const struct durations *durations, int64_t now_ns);
 
 /* Who answers LOCKSTEP JOURNAL, by one RESP3 value. NULL: nobody does. */
 typedef void front_journal(void *context, uint32_t group, uint32_t seconds, struct buffer *reply);

@@ -2,6 +2,7 @@
  *
  * Figures that have no meaning here (replication buffers, forks) have the value of a server that does not
  * use them, because readers expect the field. What this node cannot know is left out. */
+#include "access/figure_writer.h"
 #include "base/number.h"
 #include "base/time.h"
 #include "base/version.h"
@@ -84,8 +85,10 @@ static bool section_server_for(const struct connection *connection, struct buffe
 static void section_clients(struct front *front, struct buffer *out)
 {
     uint32_t waiting = front_held_count(front) + front->parked.of[PARK_WAIT].count + front->parked.of[PARK_TIME].count;
-    front_print(out, "# Clients\r\nconnected_clients:%u\r\nmaxclients:%u\r\nblocked_clients:%u\r\n",
-                front->counters.clients, front->options.clients_max, waiting);
+    front_print(out, "# Clients\r\n");
+    figure_put_line(out, .info.connected_clients, front->counters.clients);
+    figure_put_line(out, .info.maxclients, front->options.clients_max);
+    figure_put_line(out, .info.blocked_clients, waiting);
     listening_print_clients(front, out);
     struct service_figures figures;
     if (front_service_figures(front, &figures))
@@ -94,8 +97,9 @@ static void section_clients(struct front *front, struct buffer *out)
 }
 
 /* "name:bytes" and "name_human:bytes in a unit". */
-static void print_bytes(struct buffer *out, const char *name, uint64_t bytes)
+static void print_bytes(struct buffer *out, struct figure figure, uint64_t bytes)
 {
+    const char *name = figure_name(figure);
     static const char units[] = "BKMGT";
     double size = (double)bytes;
     int unit = 0;
@@ -118,31 +122,30 @@ static void section_memory(struct front *front, struct buffer *out)
     uint64_t data = node_data_bytes(front->node), overhead = heap_used(front->heap), used = data + overhead;
     uint64_t loaded = used > info_of(front)->memory_at_start ? used - info_of(front)->memory_at_start : 0;
     front_print(out, "# Memory\r\n");
-    print_bytes(out, "used_memory", used);
-    print_bytes(out, "used_memory_peak", info_of(front)->memory_peak);
-    front_print(out,
-                "used_memory_peak_perc:%.2f%%\r\nused_memory_overhead:%llu\r\nused_memory_startup:%llu\r\n"
-                "used_memory_dataset:%llu\r\nused_memory_dataset_perc:%.2f%%\r\n",
-                100 * ratio(used, info_of(front)->memory_peak), (unsigned long long)overhead,
-                (unsigned long long)info_of(front)->memory_at_start, (unsigned long long)data,
-                loaded < data ? 100.0 : 100 * ratio(data, loaded));
+    print_bytes(out, FIGURE(.info.used_memory), used);
+    print_bytes(out, FIGURE(.info.used_memory_peak), info_of(front)->memory_peak);
+    front_print(out, "used_memory_peak_perc:%.2f%%\r\n", 100 * ratio(used, info_of(front)->memory_peak));
+    figure_put_line(out, .info.used_memory_overhead, overhead);
+    figure_put_line(out, .info.used_memory_startup, info_of(front)->memory_at_start);
+    figure_put_line(out, .info.used_memory_dataset, data);
+    front_print(out, "used_memory_dataset_perc:%.2f%%\r\n", loaded < data ? 100.0 : 100 * ratio(data, loaded));
     struct front_process process = process_of(front);
     if (process.resident_bytes > 0) {
-        print_bytes(out, "used_memory_rss", process.resident_bytes);
+        print_bytes(out, FIGURE(.info.used_memory_rss), process.resident_bytes);
         front_print(out, "mem_fragmentation_ratio:%.2f\r\nmem_fragmentation_bytes:%lld\r\n",
                     ratio(process.resident_bytes, used), (long long)(process.resident_bytes - used));
     }
     if (process.machine_bytes > 0)
-        print_bytes(out, "total_system_memory", process.machine_bytes);
+        print_bytes(out, FIGURE(.info.total_system_memory), process.machine_bytes);
     struct service_figures figures;
     if (front_service_figures(front, &figures)) {
-        print_bytes(out, "used_memory_lua", figures.script_bytes);
+        print_bytes(out, FIGURE(.info.used_memory_lua), figures.script_bytes);
         front_print(out, "number_of_cached_scripts:%llu\r\n", (unsigned long long)figures.scripts);
     }
     front_print(out, "mem_not_counted_for_evict:%llu\r\n",
                 (unsigned long long)(overhead + node_maxmemory(front->node).uncounted));
-    print_bytes(out, "maxmemory", front->options.memory_bytes_max);
-    front_print(out, "maxmemory_policy:");
+    print_bytes(out, FIGURE(.info.maxmemory), front->options.memory_bytes_max);
+    front_print(out, "%s:", FIGURE_NAME(.info.maxmemory_policy));
     config_shared.print(front, KV_POLICY, out);
     front_print(out, "\r\nmem_allocator:lockstep\r\n");
     if (front_service_figures(front, &figures))
@@ -170,11 +173,13 @@ static void section_persistence(struct front *front, struct buffer *out)
     struct front_saving any = front_saving(front);
     struct service_figures figures;
     (void)front_service_figures(front, &figures);
+    front_print(out, "# Persistence\r\n");
+    figure_put_line(out, .info.loading, node_is_loading(front->node));
     front_print(out,
-                "# Persistence\r\nloading:%d\r\nasync_loading:0\r\nrdb_changes_since_last_save:%llu\r\n"
+                "async_loading:0\r\nrdb_changes_since_last_save:%llu\r\n"
                 "rdb_bgsave_in_progress:%d\r\nrdb_last_save_time:%lld\r\nrdb_last_bgsave_status:%s\r\n",
-                node_is_loading(front->node), (unsigned long long)figures.changes, any.asked || any.writing,
-                (long long)last_save_s(front), any.failed ? "err" : "ok");
+                (unsigned long long)figures.changes, any.asked || any.writing, (long long)last_save_s(front),
+                any.failed ? "err" : "ok");
     bool ended = saving->saved_wall_ns != 0 || saving->failed;
     front_print(out, "rdb_last_bgsave_time_sec:%lld\r\nrdb_current_bgsave_time_sec:%lld\r\nrdb_saves:%llu\r\n",
                 ended ? (long long)(saving->took_ns / NS_PER_S) : -1LL,
@@ -189,30 +194,31 @@ static void section_persistence(struct front *front, struct buffer *out)
 static void section_stats(struct front *front, struct buffer *out)
 {
     const struct front_counters *counters = &front->counters;
-    front_print(out, "# Stats\r\ntotal_connections_received:%llu\r\ntotal_commands_processed:%llu\r\n",
-                (unsigned long long)counters->connections, (unsigned long long)counters->commands);
     struct front_rates rates = front_rates_now(front);
-    front_print(out,
-                "instantaneous_ops_per_sec:%.0f\r\ninstantaneous_input_kbps:%.2f\r\n"
-                "instantaneous_output_kbps:%.2f\r\n",
-                rates.commands, rates.bytes_in / 1024, rates.bytes_out / 1024);
-    front_print(out, "total_net_input_bytes:%llu\r\ntotal_net_output_bytes:%llu\r\nrejected_connections:%llu\r\n",
-                (unsigned long long)counters->bytes_in, (unsigned long long)counters->bytes_out,
-                (unsigned long long)counters->refused_connections);
-    front_print(out,
-                "client_output_buffer_limit_disconnections:%llu\r\nprotocol_errors:%llu\r\n"
-                "http_requests_refused:%llu\r\ntotal_error_replies:%llu\r\n"
-                "latest_fork_usec:0\r\n",
-                (unsigned long long)counters->closed_slow, (unsigned long long)counters->protocol_errors,
-                (unsigned long long)counters->http_requests, (unsigned long long)front->errors);
+    front_print(out, "# Stats\r\n");
+    figure_put_line(out, .info.total_connections_received, counters->connections);
+    figure_put_line(out, .info.total_commands_processed, counters->commands);
+    front_print(out, "%s:%.0f\r\n", FIGURE_NAME(.info.instantaneous_ops_per_sec), rates.commands);
+    front_print(out, "instantaneous_input_kbps:%.2f\r\ninstantaneous_output_kbps:%.2f\r\n", rates.bytes_in / 1024,
+                rates.bytes_out / 1024);
+    figure_put_line(out, .info.total_net_input_bytes, counters->bytes_in);
+    figure_put_line(out, .info.total_net_output_bytes, counters->bytes_out);
+    figure_put_line(out, .info.rejected_connections, counters->refused_connections);
+    figure_put_line(out, .info.client_output_buffer_limit_disconnections, counters->closed_slow);
+    figure_put_line(out, .info.protocol_errors, counters->protocol_errors);
+    figure_put_line(out, .info.http_requests_refused, counters->http_requests);
+    figure_put_line(out, .info.total_error_replies, front->errors);
+    front_print(out, "latest_fork_usec:0\r\n");
     listening_print_stats(front, out);
     rights_print_stats(front, out);
     limits_print_stats(front, out);
     struct service_figures figures;
-    if (front_service_figures(front, &figures))
-        front_print(out, "expired_keys:%llu\r\nevicted_keys:%llu\r\nkeyspace_hits:%llu\r\nkeyspace_misses:%llu\r\n",
-                    (unsigned long long)figures.expired, (unsigned long long)figures.evicted,
-                    (unsigned long long)figures.hits, (unsigned long long)figures.misses);
+    if (!front_service_figures(front, &figures))
+        return;
+    figure_put_line(out, .info.expired_keys, figures.expired);
+    figure_put_line(out, .info.evicted_keys, figures.evicted);
+    figure_put_line(out, .info.keyspace_hits, figures.hits);
+    figure_put_line(out, .info.keyspace_misses, figures.misses);
 }
 
 static void section_replication(struct front *front, struct buffer *out)
@@ -232,9 +238,9 @@ static void section_replication(struct front *front, struct buffer *out)
                 (unsigned long long)status.member.commit_index);
 }
 
-static void print_seconds(struct buffer *out, const char *name, int64_t us)
+static void print_seconds(struct buffer *out, struct figure figure, int64_t us)
 {
-    front_print(out, "%s:%lld.%06lld\r\n", name, (long long)(us / 1000000), (long long)(us % 1000000));
+    front_print(out, "%s:%lld.%06lld\r\n", figure_name(figure), (long long)(us / 1000000), (long long)(us % 1000000));
 }
 
 static void section_cpu(struct front *front, struct buffer *out)
@@ -243,10 +249,10 @@ static void section_cpu(struct front *front, struct buffer *out)
     front_print(out, "# CPU\r\n");
     if (process.user_us < 0)
         return;
-    print_seconds(out, "used_cpu_sys", process.system_us);
-    print_seconds(out, "used_cpu_user", process.user_us);
-    print_seconds(out, "used_cpu_sys_children", process.children_system_us);
-    print_seconds(out, "used_cpu_user_children", process.children_user_us);
+    print_seconds(out, FIGURE(.info.used_cpu_sys), process.system_us);
+    print_seconds(out, FIGURE(.info.used_cpu_user), process.user_us);
+    print_seconds(out, FIGURE(.info.used_cpu_sys_children), process.children_system_us);
+    print_seconds(out, FIGURE(.info.used_cpu_user_children), process.children_user_us);
 }
 
 static void section_modules(struct front *front, struct buffer *out)

@@ -1,5 +1,6 @@
 /* LATENCY: a histogram of each command's times (core/front_count.c says what they hold), and the events that took at
  * least latency-monitor-threshold, the worst of each second. */
+#include "access/figure_writer.h"
 #include "base/time.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
@@ -176,20 +177,22 @@ static void print_sum(const struct front *front, bool writes, struct buffer *out
         buckets[FIRST] -= figures->nested < figures->histogram[0] ? figures->nested : figures->histogram[0];
         sum_ns += figures->time_ns;
     }
-    front_print(out, "{\"first_us\":%d,\"sum_us\":%lld,\"buckets\":[", 1 << FIRST, (long long)(sum_ns / NS_PER_US));
-    for (int bucket = FIRST; bucket <= LAST; bucket++)
-        front_print(out, "%s%llu", bucket > FIRST ? "," : "", (unsigned long long)buckets[bucket]);
-    front_print(out, "]}");
+    figure_put(out, .durations->first_us, 1 << FIRST);
+    figure_put(out, .durations->sum_us, sum_ns / NS_PER_US);
+    FIGURES_IN (out, .durations->buckets)
+        for (int bucket = FIRST; bucket <= LAST; bucket++)
+            figure_write_element(out, buckets[bucket]);
 }
 
 /* It adds up what LATENCY HISTOGRAM counts anyway, so a command pays nothing for it. */
 void front_latency_print(const struct front *front, struct buffer *out)
 {
-    front_print(out, ",\"latency\":{\"read\":");
-    print_sum(front, false, out);
-    front_print(out, ",\"write\":");
-    print_sum(front, true, out);
-    front_print(out, "}");
+    FIGURES_IN (out, .latency) {
+        FIGURES_IN (out, .latency.read)
+            print_sum(front, false, out);
+        FIGURES_IN (out, .latency.write)
+            print_sum(front, true, out);
+    }
 }
 
 void front_latency_histogram(struct front_call *call, struct buffer *reply)

@@ -1,4 +1,5 @@
 /* LOCKSTEP PROBE (front_probe.h). */
+#include "access/figure_writer.h"
 #include "base/array.h"
 #include "base/time.h"
 #include "front/resp/core/front_internal.h"
@@ -86,13 +87,13 @@ static void print_result(const struct front *front, struct buffer *out)
 {
     const struct probes *probes = &info_of(front)->probes;
     front_print(out, "[");
-    for (uint32_t i = 0; i < probes->count; i++) {
-        const struct probe *probe = &probes->list[i];
-        front_print(out, "%s{\"group\":%u,\"age_ms\":%lld,\"error\":", i > 0 ? "," : "", probe->group,
-                    (long long)((front->now_ns - probe->begun_ns) / NS_PER_MS));
-        front_print_json(out, span_of(probe->error, probe->error_size));
-        front_print(out, "}");
-    }
+    for (uint32_t i = 0; i < probes->count; i++)
+        FIGURES_OBJECT (out) {
+            const struct probe *probe = &probes->list[i];
+            figure_put(out, .group, probe->group);
+            figure_put(out, .age_ms, (front->now_ns - probe->begun_ns) / NS_PER_MS);
+            figure_put(out, .error, span_of(probe->error, probe->error_size));
+        }
     front_print(out, "]");
 }
 

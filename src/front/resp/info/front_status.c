@@ -1,4 +1,5 @@
 /* What the node says of itself: ROLE, TIME, LOCKSTEP STATUS (JSON, read by the subcommand `lockstep status`). */
+#include "access/figure_writer.h"
 #include "base/number.h"
 #include "base/time.h"
 #include "base/version.h"
@@ -65,99 +66,67 @@ void front_role(struct front_call *call, struct buffer *reply)
 
 /* ---- LOCKSTEP STATUS ---- */
 
-static void name_text(struct buffer *out, const char *name, const char *text)
-{
-    front_print(out, "\"%s\":", name);
-    front_print_json(out, span_string(text == NULL ? "" : text));
-}
-
-static void name_number(struct buffer *out, const char *name, uint64_t value)
-{
-    front_print(out, ",\"%s\":%llu", name, (unsigned long long)value);
-}
-
-static void name_boolean(struct buffer *out, const char *name, bool value)
-{
-    front_print(out, ",\"%s\":%s", name, value ? "true" : "false");
-}
-
-void front_print_durations(struct buffer *out, const char *name, const struct durations *durations, int64_t now_ns)
-{
-    front_print(out, ",\"%s\":{\"buckets\":[", name);
-    for (uint32_t i = 0; i < DURATIONS_BUCKETS; i++)
-        front_print(out, "%s%llu", i > 0 ? "," : "", (unsigned long long)durations->buckets[i]);
-    front_print(out, "],\"age_ms\":%lld", durations->count > 0 ? (now_ns - durations->noted_ns) / NS_PER_MS : -1LL);
-    name_number(out, "count", durations->count);
-    name_number(out, "sum_us", (uint64_t)(durations->sum_ns / NS_PER_US));
-    name_number(out, "usual_us", (uint64_t)(durations_usual_ns(durations) / NS_PER_US));
-    name_number(out, "worst_us", (uint64_t)(durations_worst_ns(durations, now_ns) / NS_PER_US));
-    front_print(out, "}");
-}
-
 static void contact_json(const struct node_contact *contact, int64_t now_ns, struct buffer *out)
 {
     bool flapping = true;
     for (size_t i = 0; i < sizeof contact->lost_ns / sizeof contact->lost_ns[0]; i++)
         flapping = flapping && contact->lost_ns[i] != 0 && now_ns - contact->lost_ns[i] < 60 * NS_PER_S;
-    front_print_durations(out, "round_trips", &contact->round_trips, now_ns);
-    name_number(out, "losses", contact->losses);
-    name_boolean(out, "flapping", flapping);
+    figure_put_durations(out, .round_trips, &contact->round_trips, now_ns);
+    figure_put(out, .losses, contact->losses);
+    figure_put(out, .flapping, flapping);
 }
 
-static void name_seats(struct buffer *out, const char *name, const struct roster *roster, uint32_t flag)
+static void put_seats(struct buffer *out, struct figure figure, const struct roster *roster, uint32_t flag)
 {
-    front_print(out, ",\"%s\":[", name);
-    for (uint32_t i = 0, count = 0; i < roster->seat_count; i++)
+    uint32_t ids[ROSTER_SEATS_MAX], count = 0;
+    for (uint32_t i = 0; i < roster->seat_count; i++)
         if ((roster->seats[i].flags & flag) != 0)
-            front_print(out, "%s%u", count++ > 0 ? "," : "", roster->seats[i].node);
-    front_print(out, "]");
+            ids[count++] = roster->seats[i].node;
+    figure_write_ids(out, figure, ids, count);
 }
 
 static void configuration_json(const struct front *front, uint32_t group, struct buffer *out)
 {
     struct roster roster;
     bool known = node_roster(front->node, group, &roster);
-    name_number(out, "instance", known ? roster.instance : 0);
+    figure_put(out, .instance, known ? roster.instance : 0);
     if (!known)
         return;
     if (group == 0)
-        name_number(out, "highest_id", roster.highest);
+        figure_put(out, .highest_id, roster.highest);
     if (group == 0 && node_follows(front->node, node_id(front->node)))
-        name_boolean(out, "follower", true);
-    name_number(out, "k", roster.k);
+        figure_put(out, .follower, true);
+    figure_put(out, .k, roster.k);
     if (group == 0)
-        name_number(out, "asked_k", node_asked_k(front->node));
-    name_seats(out, "member_ids", &roster, SEAT_MEMBER);
-    name_seats(out, "planned_ids", &roster, SEAT_PLANNED);
+        figure_put(out, .asked_k, node_asked_k(front->node));
+    put_seats(out, FIGURE(.member_ids), &roster, SEAT_MEMBER);
+    put_seats(out, FIGURE(.planned_ids), &roster, SEAT_PLANNED);
     if (group == 0)
-        name_seats(out, "leaving_ids", &roster, SEAT_LEAVES);
+        put_seats(out, FIGURE(.leaving_ids), &roster, SEAT_LEAVES);
 }
 
 static void service_json(const struct node_shares *shares, struct buffer *out)
 {
     const struct row_contents *contents = &shares->contents;
-    name_number(out, "reserve_bytes", shares->reserve_bytes);
-    name_number(out, "limit_bytes", shares->limit_bytes);
-    name_number(out, "maxmemory", contents->data_max);
-    name_number(out, "history_bytes", shares->history_bytes);
-    front_print(out, ",\"contents\":[");
-    for (const struct row_content *kind = contents->kinds; kind < contents->kinds + ROW_CONTENT_KINDS; kind++) {
-        front_print(out, "%s{", kind > contents->kinds ? "," : "");
-        name_text(out, "name", kind->name);
-        name_number(out, "count", kind->count);
-        name_number(out, "bytes", kind->bytes);
-        front_print(out, "}");
-    }
-    front_print(out, "],\"large_queues\":[");
-    for (size_t i = 0; i < ROW_CONTENT_QUEUES && contents->queues[i].messages > 0; i++) {
-        front_print(out, "%s{", i > 0 ? "," : "");
-        name_text(out, "client", contents->queues[i].client);
-        name_boolean(out, "away", contents->queues[i].is_away);
-        name_number(out, "messages", contents->queues[i].messages);
-        name_number(out, "bytes", contents->queues[i].bytes);
-        front_print(out, "}");
-    }
-    front_print(out, "]");
+    figure_put(out, .reserve_bytes, shares->reserve_bytes);
+    figure_put(out, .limit_bytes, shares->limit_bytes);
+    figure_put(out, .maxmemory, contents->data_max);
+    figure_put(out, .history_bytes, shares->history_bytes);
+    FIGURES_IN (out, .contents)
+        for (const struct row_content *kind = contents->kinds; kind < contents->kinds + ROW_CONTENT_KINDS; kind++)
+            FIGURES_OBJECT (out) {
+                figure_put(out, .name, kind->name);
+                figure_put(out, .count, kind->count);
+                figure_put(out, .bytes, kind->bytes);
+            }
+    FIGURES_IN (out, .large_queues)
+        for (size_t i = 0; i < ROW_CONTENT_QUEUES && contents->queues[i].messages > 0; i++)
+            FIGURES_OBJECT (out) {
+                figure_put(out, .client, contents->queues[i].client);
+                figure_put(out, .away, contents->queues[i].is_away);
+                figure_put(out, .messages, contents->queues[i].messages);
+                figure_put(out, .bytes, contents->queues[i].bytes);
+            }
 }
 
 static void shares_json(const struct front *front, uint32_t group, struct buffer *out)
@@ -165,10 +134,10 @@ static void shares_json(const struct front *front, uint32_t group, struct buffer
     struct node_shares shares = node_shares(front->node, group);
     if (shares.group_bytes == 0)
         return;
-    name_number(out, "bytes_max", shares.group_bytes);
-    name_number(out, "own_bytes_max", shares.own_bytes);
+    figure_put(out, .bytes_max, shares.group_bytes);
+    figure_put(out, .own_bytes_max, shares.own_bytes);
     if (shares.refuses)
-        name_boolean(out, "refuses_writes", true);
+        figure_put(out, .refuses_writes, true);
     if (shares.is_service)
         service_json(&shares, out);
 }
@@ -177,73 +146,65 @@ static void group_json(const struct front *front, uint32_t group, const struct n
                        struct buffer *out)
 {
     const struct member_status *member = &status->member;
-    front_print(out, "{");
-    name_text(out, "name", status->spec->name);
-    name_number(out, "group", group);
-    front_print(out, ",");
-    name_text(out, "protocol", status->spec->protocol->name);
-    front_print(out, ",");
-    name_text(out, "service", front_group_service(front, status->spec));
-    front_print(out, ",");
+    figure_put(out, .name, status->spec->name);
+    figure_put(out, .group, group);
+    figure_put(out, .protocol, status->spec->protocol->name);
+    figure_put(out, .service, front_group_service(front, status->spec));
     struct node_copy copy;
     bool is_copy = node_copy(front->node, group, &copy);
     bool is_replica = is_copy && node_replica(front->node, node_id(front->node)) != NULL;
-    name_text(out, "role", is_replica ? "replica" : member->role);
+    figure_put(out, .role, is_replica ? "replica" : member->role);
     if (is_copy)
-        name_number(out, "source", copy.source);
+        figure_put(out, .source, copy.source);
     if (is_copy && copy.lag_ns >= 0)
-        name_number(out, "lag_ms", (uint64_t)(copy.lag_ns / NS_PER_MS));
-    name_number(out, "term", member->term);
+        figure_put(out, .lag_ms, copy.lag_ns / NS_PER_MS);
+    figure_put(out, .term, member->term);
     configuration_json(front, group, out);
     bool lost_leader = is_copy && node_copy_has_lost_leader(front->node, group);
-    name_number(out, "leader", lost_leader ? 0 : member->orderer);
+    figure_put(out, .leader, lost_leader ? 0 : member->orderer);
     if (lost_leader)
-        name_number(out, "last_leader", member->orderer);
-    name_number(out, "commit", member->commit_index);
-    name_number(out, "applied", member->applied_index);
-    name_number(out, "last", member->last_index);
-    name_number(out, "lag", member->commit_index > member->applied_index
-                                ? member->commit_index - member->applied_index
-                                : 0);
-    name_number(out, "stored_position", status->stored_position);
-    name_number(out, "first_position", status->first_position);
-    name_number(out, "checkpoint_index", status->checkpoint_index);
-    name_number(out, "items", status->items);
-    name_number(out, "bytes", status->bytes_used);
+        figure_put(out, .last_leader, member->orderer);
+    figure_put(out, .commit, member->commit_index);
+    figure_put(out, .applied, member->applied_index);
+    figure_put(out, .last, member->last_index);
+    figure_put(out, .lag,
+               member->commit_index > member->applied_index ? member->commit_index - member->applied_index : 0);
+    figure_put(out, .stored_position, status->stored_position);
+    figure_put(out, .first_position, status->first_position);
+    figure_put(out, .checkpoint_index, status->checkpoint_index);
+    figure_put(out, .items, status->items);
+    figure_put(out, .bytes, status->bytes_used);
     shares_json(front, group, out);
-    name_number(out, "pending_updates", status->pending_updates);
-    name_number(out, "pending_reads", status->pending_reads);
-    name_number(out, "level", status->level);
+    figure_put(out, .pending_updates, status->pending_updates);
+    figure_put(out, .pending_reads, status->pending_reads);
+    figure_put(out, .level, status->level);
     if (status->state_time_ns - front->wall_ns > NS_PER_S)
-        name_number(out, "time_ahead_ms", (uint64_t)((status->state_time_ns - front->wall_ns) / NS_PER_MS));
-    name_boolean(out, "member", route_is_member(&front->access, group, node_id(front->node)));
-    name_boolean(out, "voter", member->voter);
-    name_boolean(out, "doubts", member->doubts);
-    name_boolean(out, "ordered", status->spec->protocol->traits.one_log);
-    name_boolean(out, "checkpoint_failed", status->saving.failed);
-    name_boolean(out, "checkpointing", status->checkpointing);
-    name_boolean(out, "adopting", status->adopting);
-    name_boolean(out, "rests", status->rests);
+        figure_put(out, .time_ahead_ms, (status->state_time_ns - front->wall_ns) / NS_PER_MS);
+    figure_put(out, .member, route_is_member(&front->access, group, node_id(front->node)));
+    figure_put(out, .voter, member->voter);
+    figure_put(out, .doubts, member->doubts);
+    figure_put(out, .ordered, status->spec->protocol->traits.one_log);
+    figure_put(out, .checkpoint_failed, status->saving.failed);
+    figure_put(out, .checkpointing, status->checkpointing);
+    figure_put(out, .adopting, status->adopting);
+    figure_put(out, .rests, status->rests);
     struct node_leadership leadership;
-    name_boolean(out, "leased", node_leadership(front->node, group, &leadership) && leadership.leased);
-    front_print(out, ",\"members\":%u,\"progress\":[", status->spec->member_count);
+    figure_put(out, .leased, node_leadership(front->node, group, &leadership) && leadership.leased);
+    figure_put(out, .members, status->spec->member_count);
     struct member_progress progress;
-    for (uint32_t place = 0; node_member_progress(front->node, group, place, &progress); place++)
-        front_print(out, "%s{\"node\":%u,\"stored\":%llu,\"suspicion\":%u}", place > 0 ? "," : "", progress.node,
-                    (unsigned long long)progress.stored_index, progress.suspicion);
-    front_print(out, "]}");
+    FIGURES_IN (out, .progress)
+        for (uint32_t place = 0; node_member_progress(front->node, group, place, &progress); place++)
+            FIGURES_OBJECT (out) {
+                figure_put(out, .node, progress.node);
+                figure_put(out, .stored, progress.stored_index);
+                figure_put(out, .suspicion, progress.suspicion);
+            }
 }
 
-static long long clock_error_ms(const struct front *front, uint32_t node)
-{
-    return node_clock_error_ns(front->node, node) / NS_PER_MS;
-}
-
-static void name_trouble(const struct front *front, uint32_t node, struct buffer *out)
+static const char *trouble_of(const struct front *front, uint32_t node)
 {
     const struct front_host *host = &front->options.host;
-    front_print(out, ",");
-    name_text(out, "trouble", host->trouble != NULL ? host->trouble(host->context, node) : "");
+    return host->trouble != NULL ? host->trouble(host->context, node) : "";
 }
 
 void front_print_client_address(const struct front_call *call, struct span address, struct buffer *out)
@@ -257,107 +218,103 @@ void front_print_client_address(const struct front_call *call, struct span addre
     if (port.size > 0 && host.size > 0)
         front_print(&text, memchr(host.data, ':', host.size) != NULL ? "[%.*s]:%.*s" : "%.*s:%.*s", (int)host.size,
                     (const char *)host.data, (int)port.size, (const char *)port.data);
-    front_print(out, "\"client_address\":");
-    front_print_json(out, buffer_span(&text));
+    figure_put(out, .client_address, buffer_span(&text));
     buffer_free(&text);
+}
+
+static void peer_json(const struct front_call *call, const struct node_peer_status *peer,
+                      const struct clock_report *clocks, struct buffer *out)
+{
+    const struct front *front = call->front;
+    bool gateway = route_is_gateway(&front->access);
+    figure_put(out, .node, peer->node);
+    figure_put(out, .connected, peer->connected);
+    /* Rather a port of the other kind than none: who tries it is told what is wrong. */
+    bool tls = peer->tls_address.size > 0 &&
+               ((call->connection != NULL && call->connection->tls) || peer->plain_closed);
+    front_print_client_address(call, tls ? peer->tls_address : peer->client_address, out);
+    figure_put(out, .incarnation, peer->incarnation);
+    figure_put(out, .suspicion, peer->suspicion);
+    figure_put(out, .detector, peer->watched_by != NULL ? peer->watched_by : "silence");
+    if (!gateway)
+        figure_put(out, .suspected, peer->suspicion > 0);
+    figure_put(out, .cut_off, peer->cut_off);
+    if (node_peer_is_dormant(front->node, peer->node))
+        figure_put(out, .dormant, true);
+    if (gateway)
+        figure_put(out, .wrong_answers, peer->suspicion);
+    /* A peer that was never heard has no time; -1 says so. */
+    figure_put(out, .last_heard_ms, peer->last_heard_ns <= 0 ? -1 : (front->now_ns - peer->last_heard_ns) / NS_PER_MS);
+    figure_put(out, .output_bytes, peer->output_bytes);
+    figure_put(out, .dropped, peer->dropped);
+    figure_put(out, .clock_error_ms, node_clock_error_ns(front->node, peer->node) / NS_PER_MS);
+    front_print_peer_clock(front, clocks, peer->node, out);
+    figure_put(out, .gateway, peer->client);
+    front_print_replica(front, peer->node, out);
+    if (peer->contact != NULL)
+        contact_json(peer->contact, front->now_ns, out);
+    figure_put(out, .trouble, trouble_of(front, peer->node));
 }
 
 static void peers_json(const struct front_call *call, struct buffer *out)
 {
-    const struct front *front = call->front;
-    bool gateway = route_is_gateway(&front->access);
-    const struct clock_report clocks = node_clock_report(front->node);
-    front_print_clock(&clocks, out);
-    front_print(out, ",\"gateway\":%s,\"peers\":[", gateway ? "true" : "false");
+    const struct clock_report clocks = node_clock_report(call->front->node);
     struct node_peer_status peer;
-    for (uint32_t place = 0, shown = 0; node_peer_status(front->node, place, &peer); place++) {
-        if (peer.stranger)
-            continue;
-        front_print(out, "%s{\"node\":%u,\"connected\":%s,", shown++ > 0 ? "," : "", peer.node,
-                    peer.connected ? "true" : "false");
-        /* Rather a port of the other kind than none: who tries it is told what is wrong. */
-        bool tls = peer.tls_address.size > 0 &&
-                   ((call->connection != NULL && call->connection->tls) || peer.plain_closed);
-        front_print_client_address(call, tls ? peer.tls_address : peer.client_address, out);
-        name_number(out, "incarnation", peer.incarnation);
-        name_number(out, "suspicion", peer.suspicion);
-        front_print(out, ",\"detector\":\"%s\"", peer.watched_by != NULL ? peer.watched_by : "silence");
-        if (!gateway)
-            name_boolean(out, "suspected", peer.suspicion > 0);
-        name_boolean(out, "cut_off", peer.cut_off);
-        if (node_peer_is_dormant(front->node, peer.node))
-            name_boolean(out, "dormant", true);
-        if (gateway)
-            name_number(out, "wrong_answers", peer.suspicion);
-        /* A peer that was never heard has no time; -1 says so. */
-        int64_t ago_ms = peer.last_heard_ns <= 0 ? -1 : (front->now_ns - peer.last_heard_ns) / NS_PER_MS;
-        front_print(out, ",\"last_heard_ms\":%lld", (long long)ago_ms);
-        name_number(out, "output_bytes", peer.output_bytes);
-        name_number(out, "dropped", peer.dropped);
-        front_print(out, ",\"clock_error_ms\":%lld", clock_error_ms(front, peer.node));
-        front_print_peer_clock(front, &clocks, peer.node, out);
-        name_boolean(out, "gateway", peer.client);
-        front_print_replica(front, peer.node, out);
-        if (peer.contact != NULL)
-            contact_json(peer.contact, front->now_ns, out);
-        name_trouble(front, peer.node, out);
-        front_print(out, "}");
-    }
-    front_print(out, "]");
+    front_print_clock(&clocks, out);
+    figure_put(out, .gateway, route_is_gateway(&call->front->access));
+    FIGURES_IN (out, .peers)
+        for (uint32_t place = 0; node_peer_status(call->front->node, place, &peer); place++)
+            if (!peer.stranger)
+                FIGURES_OBJECT (out)
+                    peer_json(call, &peer, &clocks, out);
 }
 
 static void node_counters_json(const struct node_counters *counters, struct buffer *out)
 {
-    front_print(out, ",\"last_fsync_us\":%lld,\"max_fsync_us\":%lld,\"counters\":{\"turns\":%llu",
-                (long long)(counters->last_sync_ns / NS_PER_US), (long long)(counters->max_sync_ns / NS_PER_US),
-                (unsigned long long)counters->turns);
-    name_number(out, "steps", counters->steps);
-    name_number(out, "messages_in", counters->messages_in);
-    name_number(out, "messages_out", counters->messages_out);
-    name_number(out, "bytes_in", counters->bytes_in);
-    name_number(out, "bytes_out", counters->bytes_out);
-    name_number(out, "updates", counters->updates);
-    name_number(out, "reads", counters->reads);
-    name_number(out, "duplicates", counters->duplicates);
-    name_number(out, "refused", counters->refused);
-    name_number(out, "indeterminate", counters->indeterminate);
-    name_number(out, "resubmitted", counters->resubmitted);
-    name_number(out, "checkpoints", counters->checkpoints);
-    name_number(out, "checkpoints_incremental", counters->increments);
-    name_number(out, "checkpoint_bytes", counters->checkpoint_bytes);
-    name_number(out, "checkpoints_failed", counters->checkpoints_failed);
-    name_number(out, "adoptions", counters->adoptions);
-    front_print(out, ",\"rejected\":{");
-    for (int reason = REJECT_NONE + 1; reason < REJECT_COUNT; reason++) {
-        front_print(out, "%s", reason > REJECT_NONE + 1 ? "," : "");
-        front_print_json(out, span_string(reject_text((enum reject)reason)));
-        front_print(out, ":%llu", (unsigned long long)counters->rejected[reason]);
-    }
-    front_print(out, "}}");
+    figure_put(out, .counters.turns, counters->turns);
+    figure_put(out, .counters.steps, counters->steps);
+    figure_put(out, .counters.messages_in, counters->messages_in);
+    figure_put(out, .counters.messages_out, counters->messages_out);
+    figure_put(out, .counters.bytes_in, counters->bytes_in);
+    figure_put(out, .counters.bytes_out, counters->bytes_out);
+    figure_put(out, .counters.updates, counters->updates);
+    figure_put(out, .counters.reads, counters->reads);
+    figure_put(out, .counters.duplicates, counters->duplicates);
+    figure_put(out, .counters.refused, counters->refused);
+    figure_put(out, .counters.indeterminate, counters->indeterminate);
+    figure_put(out, .counters.resubmitted, counters->resubmitted);
+    figure_put(out, .counters.checkpoints, counters->checkpoints);
+    figure_put(out, .counters.checkpoints_incremental, counters->increments);
+    figure_put(out, .counters.checkpoint_bytes, counters->checkpoint_bytes);
+    figure_put(out, .counters.checkpoints_failed, counters->checkpoints_failed);
+    figure_put(out, .counters.adoptions, counters->adoptions);
+    FIGURES_IN (out, .counters.rejected)
+        for (int reason = REJECT_NONE + 1; reason < REJECT_COUNT; reason++) {
+            figure_write_key(out, span_string(reject_text((enum reject)reason)));
+            figure_write_element(out, counters->rejected[reason]);
+        }
 }
 
 static void levels_json(const struct front *front, struct buffer *out)
 {
     struct node_levels levels = node_levels(front->node);
-    name_text(out, "build_commit", front->options.commit);
-    name_number(out, "level", levels.agreed);
-    name_number(out, "level_newest", LEVEL_NEWEST);
-    name_number(out, "level_held_by", levels.holder);
-    front_print(out, ",");
+    figure_put(out, .build_commit, front->options.commit);
+    figure_put(out, .level, levels.agreed);
+    figure_put(out, .level_newest, LEVEL_NEWEST);
+    figure_put(out, .level_held_by, levels.holder);
 }
 
 static void front_counters_json(const struct front_counters *counters, struct buffer *out)
 {
-    front_print(out, ",\"clients\":{\"connected\":%u", counters->clients);
-    name_number(out, "connections", counters->connections);
-    name_number(out, "commands", counters->commands);
-    name_number(out, "protocol_errors", counters->protocol_errors);
-    name_number(out, "refused", counters->refused_connections);
-    name_number(out, "http_requests", counters->http_requests);
-    name_number(out, "closed_slow", counters->closed_slow);
-    name_number(out, "bytes_in", counters->bytes_in);
-    name_number(out, "bytes_out", counters->bytes_out);
-    front_print(out, "}");
+    figure_put(out, .clients.connected, counters->clients);
+    figure_put(out, .clients.connections, counters->connections);
+    figure_put(out, .clients.commands, counters->commands);
+    figure_put(out, .clients.protocol_errors, counters->protocol_errors);
+    figure_put(out, .clients.refused, counters->refused_connections);
+    figure_put(out, .clients.http_requests, counters->http_requests);
+    figure_put(out, .clients.closed_slow, counters->closed_slow);
+    figure_put(out, .clients.bytes_in, counters->bytes_in);
+    figure_put(out, .clients.bytes_out, counters->bytes_out);
 }
 
 /* A gateway, and a node with an empty directory, do not know their cluster's id. */
@@ -366,96 +323,95 @@ static void cluster_id_json(const struct front *front, struct buffer *out)
     struct greeting own;
     node_greeting_of(front->node, &own);
     if (own.card.cluster != 0 && own.card.standing == STANDING_MEMBER)
-        front_print(out, ",\"cluster_id\":\"%llx\"", (unsigned long long)own.card.cluster);
+        figure_put_hex(out, .cluster_id, own.card.cluster);
 }
 
 static void suspended_json(const struct front *front, struct buffer *out)
 {
     const struct node_suspended *suspended;
-    front_print(out, ",\"suspended_groups\":[");
-    for (uint32_t place = 0; (suspended = node_suspended_at(front->node, place)) != NULL; place++) {
-        front_print(out, "%s{", place > 0 ? "," : "");
-        name_text(out, "name", front_name_of_group(front, suspended->group));
-        name_number(out, "bytes", suspended->bytes);
-        name_number(out, "group", suspended->group);
-        front_print(out, "}");
-    }
-    front_print(out, "]");
+    FIGURES_IN (out, .suspended_groups)
+        for (uint32_t place = 0; (suspended = node_suspended_at(front->node, place)) != NULL; place++)
+            FIGURES_OBJECT (out) {
+                figure_put(out, .name, front_name_of_group(front, suspended->group));
+                figure_put(out, .bytes, suspended->bytes);
+                figure_put(out, .group, suspended->group);
+            }
 }
 
 /* What keeps this node from taking writes although its groups work. */
 static void refusals_json(const struct front *front, struct buffer *out)
 {
     int64_t paused_ns = front->writes_paused_ns > front->now_ns ? front->writes_paused_ns - front->now_ns : 0;
-    name_number(out, "writes_paused_ms", (uint64_t)(paused_ns / NS_PER_MS));
-    name_boolean(out, "memory_full", front->full);
+    figure_put(out, .writes_paused_ms, paused_ns / NS_PER_MS);
+    figure_put(out, .memory_full, front->full);
     const struct node_maxmemory limit = node_maxmemory(front->node);
-    name_number(out, "effective_maxmemory", limit.held);
-    name_number(out, "service_bytes", limit.uncounted);
-    name_number(out, "key_bytes_max", limit.keys_max);
+    figure_put(out, .effective_maxmemory, limit.held);
+    figure_put(out, .service_bytes, limit.uncounted);
+    figure_put(out, .key_bytes_max, limit.keys_max);
     if (front->reserve.told_until_ns > front->now_ns)
-        name_number(out, "full_client_memory_bytes", front->reserve.limit);
+        figure_put(out, .full_client_memory_bytes, front->reserve.limit);
 }
 
 static void status_json(const struct front_call *call, struct buffer *out)
 {
     struct front *front = call->front;
-    front_print(out, "{\"node\":%u", node_id(front->node));
-    front_print(out, ",\"pid\":%u,\"version\":\"" LOCKSTEP_VERSION "\",", front->options.process_id);
+    figure_put(out, .node, node_id(front->node));
+    figure_put(out, .pid, front->options.process_id);
+    figure_put(out, .version, LOCKSTEP_VERSION);
     levels_json(front, out);
-    name_text(out, "cluster", front->options.cluster_name);
+    figure_put(out, .cluster, front->options.cluster_name);
     cluster_id_json(front, out);
     refusals_json(front, out);
     suspended_json(front, out);
     front_print_intents(front, out);
     front_print_replica(front, node_id(front->node), out);
-    name_number(out, "incarnation", node_incarnation(front->node));
-    front_print(out, ",");
+    figure_put(out, .incarnation, node_incarnation(front->node));
     front_print_client_address(call, call->connection != NULL ? front_own_address(call->connection) : span_string(""),
                                out);
-    front_print(out, ",\"uptime_ms\":%lld,", (long long)((front->now_ns - front->started_ns) / NS_PER_MS));
-    front_print(out, "\"clock_error_ms\":%lld,", clock_error_ms(front, node_id(front->node)));
-    front_print(out, "\"leaves\":%s,", front_leaves(front) ? "true" : "false");
+    figure_put(out, .uptime_ms, (front->now_ns - front->started_ns) / NS_PER_MS);
+    figure_put(out, .clock_error_ms, node_clock_error_ns(front->node, node_id(front->node)) / NS_PER_MS);
+    figure_put(out, .leaves, front_leaves(front));
     if (members_of(front)->superseded)
-        front_print(out, "\"superseded\":true,");
+        figure_put(out, .superseded, true);
     char waits[512];
-    name_text(out, "waits", node_waits(front->node, waits, sizeof waits) ? waits : "");
-    name_trouble(front, 0, out);
-    front_print(out, ",\"groups\":[");
+    figure_put(out, .waits, node_waits(front->node, waits, sizeof waits) ? waits : "");
+    figure_put(out, .trouble, trouble_of(front, 0));
     struct node_group_status status;
-    uint32_t group;
-    for (uint32_t place = 0; node_group_number(front->node, place, &group); place++) {
-        if (shard_is_reserved(front, group))
-            continue;
-        (void)node_group_status(front->node, group, &status);
-        front_print(out, "%s", place > 0 ? "," : "");
-        group_json(front, group, &status, out);
-    }
-    front_print(out, "]");
+    FIGURES_IN (out, .groups)
+        for (uint32_t place = 0, group; node_group_number(front->node, place, &group); place++)
+            if (!shard_is_reserved(front, group) && node_group_status(front->node, group, &status))
+                FIGURES_OBJECT (out)
+                    group_json(front, group, &status, out);
     shard_print_status(front, out);
     shard_usage_print_status(front, out);
     tx_print_status(front, out);
     cluster_settings_print_status(front, out);
     routes_print_status(front, out);
     peers_json(call, out);
-    node_counters_json(node_counters(front->node), out);
-    front_counters_json(&front->counters, out);
+    const struct node_counters *counters = node_counters(front->node);
+    figure_put(out, .last_fsync_us, counters->last_sync_ns / NS_PER_US);
+    figure_put(out, .max_fsync_us, counters->max_sync_ns / NS_PER_US);
+    FIGURES_IN (out, .counters)
+        node_counters_json(counters, out);
+    FIGURES_IN (out, .clients)
+        front_counters_json(&front->counters, out);
     front_latency_print(front, out);
     if (front->options.host.figures != NULL)
         front->options.host.figures(front->options.host.context, out);
-    front_print(out, "}");
 }
 
 void front_print_status(struct front *front, struct buffer *out)
 {
-    status_json(&(struct front_call){.front = front}, out);
+    FIGURES_OBJECT (out)
+        status_json(&(struct front_call){.front = front}, out);
 }
 
 void front_lockstep_status(struct front_call *call, struct buffer *reply)
 {
     struct buffer *text = &call->front->text;
     buffer_clear(text);
-    status_json(call, text);
+    FIGURES_OBJECT (text)
+        status_json(call, text);
     (void)reply_bulk(reply, buffer_span(text));
 }
 

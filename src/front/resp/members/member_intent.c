@@ -1,4 +1,5 @@
 /* MEMBER.INTEND (member_intent.h). */
+#include "access/figure_writer.h"
 #include "front/resp/groups/front_group.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/members/members_state.h"
@@ -126,35 +127,36 @@ enum front_outcome front_member_intend(struct front_call *call)
 
 static void print_intent(const struct member_intent *intent, struct buffer *out)
 {
-    front_print(out, "{\"verb\":\"%s\",\"nodes\":[", intent->verb);
-    for (uint32_t i = 0; i < intent->count; i++)
-        front_print(out, "%s%u", i > 0 ? "," : "", intent->nodes[i]);
-    front_print(out, "]");
+    figure_put(out, .verb, intent->verb);
+    figure_put_ids(out, .nodes, intent->nodes, intent->count);
     if (intent->has_k)
-        front_print(out, ",\"k\":%u", intent->k);
-    front_print(out, "}");
+        figure_put(out, .k, intent->k);
 }
 
-static void print_listed(const struct member_intent *intent, uint32_t place, struct buffer *out)
+/* The note of this node comes before those that the cluster has stored. `place` starts at 0. */
+static bool next_intent(const struct front *front, uint64_t *place, struct member_intent *out)
 {
-    if (place == 0) {
-        front_print(out, ",\"intent\":");
-        print_intent(intent, out);
+    struct goal_entry goal;
+    *out = members_of(front)->intent;
+    if (*place == 0) {
+        *place = 1;
+        if (out->verb != NULL)
+            return true;
     }
-    front_print(out, "%s", place == 0 ? ",\"intents\":[" : ",");
-    print_intent(intent, out);
+    while (node_goal_at(front->node, (*place)++ - 1, &goal))
+        if (decode_note(front->node, goal, out))
+            return true;
+    return false;
 }
 
 void front_print_intents(const struct front *front, struct buffer *out)
 {
     struct member_intent intent;
-    struct goal_entry goal;
-    uint32_t count = 0;
-    if (members_of(front)->intent.verb != NULL)
-        print_listed(&members_of(front)->intent, count++, out);
-    for (uint64_t place = 0; node_goal_at(front->node, place, &goal); place++)
-        if (decode_note(front->node, goal, &intent))
-            print_listed(&intent, count++, out);
-    if (count > 0)
-        front_print(out, "]");
+    if (next_intent(front, &(uint64_t){0}, &intent))
+        FIGURES_IN (out, .intent)
+            print_intent(&intent, out);
+    FIGURES_IF_ANY (out, .intents)
+        for (uint64_t place = 0; next_intent(front, &place, &intent);)
+            FIGURES_OBJECT (out)
+                print_intent(&intent, out);
 }

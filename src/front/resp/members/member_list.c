@@ -1,27 +1,18 @@
 /* MEMBER.LIST (membership.h): all that `lockstep member` and a node that joins need to know. It asks no group, so it is
  * answered without a quorum, and may be old. */
-#include "front/resp/core/front_text.h"
+#include "access/figure_writer.h"
+#include "base/hex.h"
 #include "front/resp/members/membership.h"
 #include "node/capabilities.h"
 #include "protocol/registry.h"
 
-static const char *truth(bool value)
+static void put_seat(const struct seat *seat, struct buffer *out)
 {
-    return value ? "true" : "false";
-}
-
-static void put_text(struct buffer *out, const char *name, const char *text)
-{
-    front_print(out, ",\"%s\":", name);
-    front_print_json(out, span_string(text != NULL ? text : ""));
-}
-
-static void open_seat(struct buffer *out, uint32_t place, const struct seat *seat)
-{
-    front_print(out, "%s{\"node\":%u,\"key\":\"", place > 0 ? "," : "", seat->node);
-    for (size_t i = 0, size = seat_has_key(seat) ? sizeof seat->key : 0; i < size; i++)
-        front_print(out, "%02x", seat->key[i]);
-    front_print(out, "\"");
+    char key[2 * sizeof seat->key + 1] = "";
+    if (seat_has_key(seat))
+        hex_write(key, span_of(seat->key, sizeof seat->key));
+    figure_put(out, .node, seat->node);
+    figure_put(out, .key, key);
 }
 
 static struct node_peer_status peer_of(const struct front *front, uint32_t node)
@@ -38,11 +29,26 @@ void front_print_replica(const struct front *front, uint32_t node, struct buffer
     const struct replica *replica = node_replica(front->node, node);
     if (replica == NULL)
         return;
-    front_print(out, ",\"replica\":%s", truth(!replica->promoted));
-    put_text(out, "site", replica->site);
-    put_text(out, "follows", replica->groups);
+    figure_put(out, .replica, !replica->promoted);
+    figure_put(out, .site, replica->site);
+    figure_put(out, .follows, replica->groups);
     if (replica->shares)
-        front_print(out, ",\"shares\":true");
+        figure_put(out, .shares, true);
+}
+
+static void put_node(const struct front_call *call, uint32_t node, const struct cluster_node *listed,
+                     struct buffer *out)
+{
+    struct node_peer_status peer = peer_of(call->front, node);
+    bool own = node == node_id(call->front->node);
+    put_seat(&listed->seat, out);
+    figure_put(out, .peer_address, listed->seat.address);
+    figure_put(out, .follower, (listed->seat.flags & (SEAT_FOLLOWS | SEAT_MEMBER)) == SEAT_FOLLOWS);
+    figure_put(out, .ready, listed->ready);
+    front_print_replica(call->front, node, out);
+    figure_put(out, .connected, own || peer.connected);
+    front_print_client_address(
+        call, own ? front_own_address(call->connection) : front_peer_address(call->connection, &peer), out);
 }
 
 static void put_nodes(const struct front_call *call, const struct roster *roster, struct buffer *out)
@@ -51,29 +57,18 @@ static void put_nodes(const struct front_call *call, const struct roster *roster
     uint32_t next = roster->highest + 1;
     while (peer_of(call->front, next).client || next == node_id(call->front->node))
         next++;
-    front_print(out, ",\"next\":%u,\"nodes\":[", next);
+    figure_put(out, .next, next);
     uint32_t nodes[ROSTER_NODES_MAX], count = node_cluster_nodes(call->front->node, nodes);
     struct cluster_node listed;
-    for (uint32_t i = 0; i < count && node_cluster_node(call->front->node, nodes[i], &listed); i++) {
-        struct node_peer_status peer = peer_of(call->front, nodes[i]);
-        bool own = nodes[i] == node_id(call->front->node);
-        open_seat(out, i, &listed.seat);
-        put_text(out, "peer_address", listed.seat.address);
-        front_print(out, ",\"follower\":%s,\"ready\":%s",
-                    truth((listed.seat.flags & (SEAT_FOLLOWS | SEAT_MEMBER)) == SEAT_FOLLOWS), truth(listed.ready));
-        front_print_replica(call->front, nodes[i], out);
-        front_print(out, ",\"connected\":%s,", truth(own || peer.connected));
-        front_print_client_address(
-            call, own ? front_own_address(call->connection) : front_peer_address(call->connection, &peer), out);
-        front_print(out, "}");
-    }
-    front_print(out, "],\"gateways\":[");
+    FIGURES_IN (out, .nodes)
+        for (uint32_t i = 0; i < count && node_cluster_node(call->front->node, nodes[i], &listed); i++)
+            FIGURES_OBJECT (out)
+                put_node(call, nodes[i], &listed, out);
     struct seat gateway;
-    for (uint32_t i = 0; host->gateway != NULL && host->gateway(host->context, i, &gateway); i++) {
-        open_seat(out, i, &gateway);
-        front_print(out, "}");
-    }
-    front_print(out, "]");
+    FIGURES_IN (out, .gateways)
+        for (uint32_t i = 0; host->gateway != NULL && host->gateway(host->context, i, &gateway); i++)
+            FIGURES_OBJECT (out)
+                put_seat(&gateway, out);
 }
 
 static void put_group(const struct front *front, uint32_t group, const struct protocol *protocol, struct buffer *out)
@@ -83,25 +78,33 @@ static void put_group(const struct front *front, uint32_t group, const struct pr
     if (!node_roster(front->node, group, &roster))
         return;
     bool hosted = node_can(front->node)->see_progress && node_group_status(front->node, group, &status);
-    front_print(out, "%s{\"group\":%u", group > 0 ? "," : "", group);
-    put_text(out, "name", front_name_of_group(front, group));
-    put_text(out, "protocol", protocol != NULL ? protocol->name : "");
-    put_text(out, "role", hosted ? status.member.role : "");
     const struct directory_group *listed = directory_find_number(node_directory(front->node), group);
-    if (listed != NULL && directory_is_shard(listed))
-        front_print(out, ",\"shard\":true");
-    front_print(out, ",\"version\":%llu,\"instance\":%u,\"k\":%u,\"planned_k\":%u,\"leader\":%u",
-                (unsigned long long)roster.version, roster.instance, roster.k, roster.planned_k, status.member.orderer);
-    front_print(out, ",\"asked_k\":%u", group == 0 ? node_asked_k(front->node) : roster.k);
-    front_print(out, ",\"voter\":%s,\"stays_for\":%u,\"seats\":[", truth(status.member.voter),
-                route_departure(&front->access, group) != NULL ? front_staying_count(front, group) : 0);
-    for (uint32_t i = 0; i < roster.seat_count; i++) {
-        const struct seat *seat = &roster.seats[i];
-        front_print(out, "%s{\"node\":%u,\"member\":%s,\"planned\":%s,\"filled\":%s,\"leaves\":%s}", i > 0 ? "," : "",
-                    seat->node, truth(seat->flags & SEAT_MEMBER), truth(seat->flags & SEAT_PLANNED),
-                    truth(hosted && node_is_filled(front->node, group, seat->node)), truth(seat->flags & SEAT_LEAVES));
+    FIGURES_OBJECT (out) {
+        figure_put(out, .group, group);
+        figure_put(out, .name, front_name_of_group(front, group));
+        figure_put(out, .protocol, protocol != NULL ? protocol->name : "");
+        figure_put(out, .role, hosted ? status.member.role : "");
+        if (listed != NULL && directory_is_shard(listed))
+            figure_put(out, .shard, true);
+        figure_put(out, .member_list->version, roster.version);
+        figure_put(out, .instance, roster.instance);
+        figure_put(out, .k, roster.k);
+        figure_put(out, .planned_k, roster.planned_k);
+        figure_put(out, .leader, status.member.orderer);
+        figure_put(out, .asked_k, group == 0 ? node_asked_k(front->node) : roster.k);
+        figure_put(out, .voter, status.member.voter);
+        figure_put(out, .stays_for,
+                   route_departure(&front->access, group) != NULL ? front_staying_count(front, group) : 0);
+        FIGURES_IN (out, .seats)
+            for (const struct seat *seat = roster.seats; seat < roster.seats + roster.seat_count; seat++)
+                FIGURES_OBJECT (out) {
+                    figure_put(out, .node, seat->node);
+                    figure_put(out, .member, (seat->flags & SEAT_MEMBER) != 0);
+                    figure_put(out, .planned, (seat->flags & SEAT_PLANNED) != 0);
+                    figure_put(out, .filled, hosted && node_is_filled(front->node, group, seat->node));
+                    figure_put(out, .leaves, (seat->flags & SEAT_LEAVES) != 0);
+                }
     }
-    front_print(out, "]}");
 }
 
 void front_member_list(struct front_call *call, struct buffer *reply)
@@ -117,17 +120,21 @@ void front_member_list(struct front_call *call, struct buffer *reply)
     }
     node_greeting_of(front->node, &own);
     buffer_clear(out);
-    front_print(out, "{\"node\":%u,\"cluster\":\"%llx\",\"tag\":\"%llx\",\"signatures\":%s", node_id(front->node),
-                (unsigned long long)own.card.cluster, (unsigned long long)own.card.tag,
-                truth(first.spec->tuning.signatures));
-    put_text(out, "name", front->options.cluster_name);
-    put_nodes(call, &roster, out);
-    front_print_intents(front, out);
     const struct directory *directory = node_directory(front->node);
-    front_print(out, ",\"directory\":%llu,\"groups\":[", (unsigned long long)directory->version);
-    put_group(front, 0, group_protocol(first.spec), out);
-    for (uint32_t i = 0; i < directory->count; i++)
-        put_group(front, directory->groups[i].number, protocol_find(directory->groups[i].protocol), out);
-    front_print(out, "]}");
+    FIGURES_OBJECT (out) {
+        figure_put(out, .node, node_id(front->node));
+        figure_put_hex(out, .cluster, own.card.cluster);
+        figure_put_hex(out, .tag, own.card.tag);
+        figure_put(out, .signatures, first.spec->tuning.signatures);
+        figure_put(out, .name, front->options.cluster_name);
+        put_nodes(call, &roster, out);
+        front_print_intents(front, out);
+        figure_put(out, .member_list->directory, directory->version);
+        FIGURES_IN (out, .groups) {
+            put_group(front, 0, group_protocol(first.spec), out);
+            for (uint32_t i = 0; i < directory->count; i++)
+                put_group(front, directory->groups[i].number, protocol_find(directory->groups[i].protocol), out);
+        }
+    }
     (void)reply_bulk(reply, buffer_span(out));
 }

@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "access/figure_writer.h"
 #include "base/time.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/rights/secrets.h"
@@ -107,25 +108,24 @@ static void compare_options(struct front *front)
 void cluster_settings_print_status(struct front *front, struct buffer *out)
 {
     const struct cluster_settings *settings = settings_of(front)->cluster_settings;
-    const char *opening = ",\"ignored_options\":[";
-    uint32_t count = 0;
     if (settings == NULL || !settings->confirmed)
         return;
-    for (uint32_t place = 0; place < OWN_USERS; place++) {
-        const struct own_option *option = &settings->options[place];
-        int64_t value;
-        if (!option->given || option->state != OWN_IGNORED || !cluster_value(settings, place, &value) ||
-            value == option->value)
-            continue;
-        front_print(out, "%s{\"name\":\"%s\",\"value\":", count++ == 0 ? opening : ",", own_option_name(place));
-        front_print_json(out, span_string(setting_text(front, place, option->value).text));
-        front_print(out, ",\"cluster_value\":");
-        front_print_json(out, span_string(setting_text(front, place, value).text));
-        front_print(out, "}");
+    FIGURES_IF_ANY (out, .ignored_options) {
+        for (uint32_t place = 0; place < OWN_USERS; place++) {
+            const struct own_option *option = &settings->options[place];
+            int64_t value;
+            if (option->given && option->state == OWN_IGNORED && cluster_value(settings, place, &value) &&
+                value != option->value)
+                FIGURES_OBJECT (out) {
+                    figure_put(out, .name, own_option_name(place));
+                    figure_put(out, .value, setting_text(front, place, option->value).text);
+                    figure_put(out, .cluster_value, setting_text(front, place, value).text);
+                }
+        }
+        if (has_users_of_its_own(front))
+            FIGURES_OBJECT (out)
+                figure_put(out, .name, "users");
     }
-    if (has_users_of_its_own(front))
-        front_print(out, "%s{\"name\":\"users\"}", count++ == 0 ? opening : ",");
-    front_print(out, "%s", count > 0 ? "]" : "");
 }
 
 /* ---- turns ---- */

@@ -1,7 +1,8 @@
 /* The shards in LOCKSTEP STATUS (shard_status.h). */
 #include "front/resp/shards/shard_status.h"
 
-#include "front/resp/core/front_text.h"
+#include "access/figure_writer.h"
+#include "base/sorted.h"
 #include "front/resp/shards/shards.h"
 #include "node/capabilities.h"
 #include "node/node_repair.h"
@@ -14,14 +15,6 @@ bool shard_is_reserved(const struct front *front, uint32_t group)
     return found != NULL && found->shard.standing == SHARD_RESERVED;
 }
 
-static void print_ids(struct buffer *out, const char *name, const uint32_t *ids, uint32_t count)
-{
-    front_print(out, ",\"%s\":[", name);
-    for (uint32_t i = 0; i < count; i++)
-        front_print(out, "%s%u", i > 0 ? "," : "", ids[i]);
-    front_print(out, "]");
-}
-
 uint32_t shards_in_order(const struct directory *directory, uint32_t out[DIRECTORY_GROUPS_MAX + 1])
 {
     uint32_t count = 0;
@@ -30,10 +23,8 @@ uint32_t shards_in_order(const struct directory *directory, uint32_t out[DIRECTO
         if ((i > 0 && shard->standing != SHARD_LISTED) || shard->first_slot == shard->end_slot ||
             shard->prefix.size > 0)
             continue;
-        uint32_t place = count++;
-        for (; place > 0 && directory_shard_of(directory, out[place - 1])->first_slot > shard->first_slot; place--)
-            out[place] = out[place - 1];
-        out[place] = i > 0 ? directory->groups[i - 1].number : 0;
+        sorted_insert(out, count++, i > 0 ? directory->groups[i - 1].number : 0,
+                      directory_shard_of(directory, listed)->first_slot > shard->first_slot);
     }
     for (uint32_t i = 0; i < directory->claims.count; i++)
         if (directory_shard_of(directory, directory->claim_owners[i])->end_slot > 0)
@@ -79,47 +70,47 @@ static void print_shard(const struct front *front, const struct shard_standard *
     uint32_t planned_count = known ? roster_list(&roster, SEAT_PLANNED, planned) : 0;
     bool moves = planned_count > 0 &&
                  (planned_count != member_count || memcmp(planned, members, member_count * sizeof *members) != 0);
-    const char *state = shard_state(node, standard, group, moves);
-    front_print(out, "{\"name\":");
-    front_print_json(out, span_string(front_name_of_group(front, group)));
-    front_print(out, ",\"group\":%u,\"first_slot\":%u,\"last_slot\":%u,\"state\":\"%s\",\"leader\":%u", group,
-                shard->first_slot, shard->end_slot - 1, state, leader);
-    if (shard->prefix.size > 0) {
-        front_print(out, ",\"prefix\":");
-        front_print_json(out, key_prefix_span(&shard->prefix));
-    }
+    figure_put(out, .name, front_name_of_group(front, group));
+    figure_put(out, .group, group);
+    figure_put(out, .first_slot, shard->first_slot);
+    figure_put(out, .last_slot, shard->end_slot - 1);
+    figure_put(out, .state, shard_state(node, standard, group, moves));
+    figure_put(out, .leader, leader);
+    if (shard->prefix.size > 0)
+        figure_put(out, .prefix, key_prefix_span(&shard->prefix));
     if (transfer != NULL && transfer->giver == group)
-        front_print(out, ",\"receiver\":%u", transfer->receiver);
-    print_ids(out, "members", members, member_count);
-    print_ids(out, "moving", planned, moves ? planned_count : 0);
+        figure_put(out, .receiver, transfer->receiver);
+    figure_put_ids(out, .shard_row->members, members, member_count);
+    figure_put_ids(out, .moving, planned, moves ? planned_count : 0);
     const struct shard_totals totals = node_shard_totals(node, group);
-    if (totals.is_measured)
-        front_print(out, ",\"bytes\":%llu,\"ops\":%llu", (unsigned long long)totals.bytes,
-                    (unsigned long long)totals.commands_per_s);
-    if (totals.is_measured && totals.has_keys)
-        front_print(out, ",\"keys\":%llu", (unsigned long long)totals.keys);
-    front_print(out, "}");
+    if (!totals.is_measured)
+        return;
+    figure_put(out, .bytes, totals.bytes);
+    figure_put(out, .ops, totals.commands_per_s);
+    if (totals.has_keys)
+        figure_put(out, .keys, totals.keys);
 }
 
 /* All nodes are listed, so that the others tell the zone of one that is down. */
 static void print_balancer(const struct node *node, const struct shard_standard *standard, struct buffer *out)
 {
     uint32_t ids[ROSTER_NODES_MAX], count = node_cluster_nodes(node, ids);
-    const char *comma = "";
-    front_print(out, ",\"balancer\":{\"automatic\":%d,\"copies\":%u,\"nodes\":[",
-                node_balance_setting(node, BALANCE_AUTOMATIC) != 0, standard->copies);
-    for (uint32_t i = 0; i < count; i++) {
-        const struct node_figures *figures = node_figures_of(node, ids[i]);
-        if (figures == NULL)
-            continue;
-        front_print(out, "%s{\"node\":%u,\"state\":\"%s\",\"bytes\":%llu,\"capacity\":%llu,\"zone\":", comma, ids[i],
-                    placement_health_name((enum placement_health)figures->health),
-                    (unsigned long long)figures->used_bytes, (unsigned long long)figures->capacity_bytes);
-        front_print_json(out, span_string(figures->zone));
-        front_print(out, "%s}", node_is_drained(node, ids[i]) ? ",\"drained\":true" : "");
-        comma = ",";
-    }
-    front_print(out, "]}");
+    figure_put(out, .balancer.automatic, node_balance_setting(node, BALANCE_AUTOMATIC) != 0);
+    figure_put(out, .balancer.copies, standard->copies);
+    FIGURES_IN (out, .balancer.nodes)
+        for (uint32_t i = 0; i < count; i++) {
+            const struct node_figures *figures = node_figures_of(node, ids[i]);
+            if (figures != NULL)
+                FIGURES_OBJECT (out) {
+                    figure_put(out, .node, ids[i]);
+                    figure_put(out, .state, placement_health_name((enum placement_health)figures->health));
+                    figure_put(out, .bytes, figures->used_bytes);
+                    figure_put(out, .capacity, figures->capacity_bytes);
+                    figure_put(out, .zone, figures->zone);
+                    if (node_is_drained(node, ids[i]))
+                        figure_put(out, .drained, true);
+                }
+        }
 }
 
 void shard_print_status(const struct front *front, struct buffer *out)
@@ -127,13 +118,12 @@ void shard_print_status(const struct front *front, struct buffer *out)
     const struct directory *directory = node_directory(front->node);
     if (!directory_is_sharded(directory) || !node_can(front->node)->see_progress)
         return;
-    front_print(out, ",\"shards\":[");
     const struct shard_standard standard = node_shard_standard(front->node);
     uint32_t groups[DIRECTORY_GROUPS_MAX + 1], count = shards_in_order(directory, groups);
-    for (uint32_t i = 0; i < count; i++) {
-        front_print(out, "%s", i > 0 ? "," : "");
-        print_shard(front, &standard, groups[i], out);
-    }
-    front_print(out, "]");
-    print_balancer(front->node, &standard, out);
+    FIGURES_IN (out, .shards)
+        for (uint32_t i = 0; i < count; i++)
+            FIGURES_OBJECT (out)
+                print_shard(front, &standard, groups[i], out);
+    FIGURES_IN (out, .balancer)
+        print_balancer(front->node, &standard, out);
 }

@@ -1,7 +1,7 @@
 /* The prefixes that scripts and transactions use (shard_usage.h). */
 #include "front/resp/shards/shard_usage.h"
 
-#include "front/resp/core/front_text.h"
+#include "access/figure_writer.h"
 #include "front/resp/shards/shards_state.h"
 #include "node/capabilities.h"
 #include "node/node_balance.h"
@@ -51,34 +51,26 @@ static void print_counts(const struct front *front, struct buffer *out)
 {
     const struct shards_state *state = shards_of(front);
     const struct prefix_table *table = &state->prefixes;
-    const char *comma = "";
     if (table->count == 0 || state->counts_crossings != is_sharded(front))
         return;
-    front_print(out, ",\"%s\":[", state->counts_crossings ? "crossing_prefixes" : "script_prefixes");
-    for (const struct prefix_count *at = table->counts; at < table->counts + table->count; at++) {
-        front_print(out, "%s{\"prefix\":", comma);
-        front_print_json(out, key_prefix_span(&at->prefix));
-        front_print(out, ",\"uses\":%llu,\"last_minute\":%llu}", (unsigned long long)at->uses,
-                    (unsigned long long)prefix_recent_uses(at, front->now_ns));
-        comma = ",";
-    }
-    front_print(out, "]");
+    FIGURES_UNDER (out, state->counts_crossings ? FIGURE(.crossing_prefixes) : FIGURE(.script_prefixes))
+        for (const struct prefix_count *at = table->counts; at < table->counts + table->count; at++)
+            FIGURES_OBJECT (out) {
+                figure_put(out, .prefix, key_prefix_span(&at->prefix));
+                figure_put(out, .uses, at->uses);
+                figure_put(out, .last_minute, prefix_recent_uses(at, front->now_ns));
+            }
 }
 
 /* The prefixes that are to be together, and are not yet. */
 static void print_pending(const struct front *front, struct buffer *out)
 {
     struct goal_entry goal;
-    uint32_t count = 0;
-    for (uint64_t place = 0; node_goal_at(front->node, place, &goal) && goal.kind <= GOAL_GATHER; place++) {
-        if (goal.kind != GOAL_GATHER)
-            continue;
-        front_print(out, "%s{\"prefix\":", count++ > 0 ? "," : ",\"pending_prefixes\":[");
-        front_print_json(out, goal.value);
-        front_print(out, "}");
-    }
-    if (count > 0)
-        front_print(out, "]");
+    FIGURES_IF_ANY (out, .pending_prefixes)
+        for (uint64_t place = 0; node_goal_at(front->node, place, &goal) && goal.kind <= GOAL_GATHER; place++)
+            if (goal.kind == GOAL_GATHER)
+                FIGURES_OBJECT (out)
+                    figure_put(out, .prefix, goal.value);
 }
 
 void shard_usage_print_status(const struct front *front, struct buffer *out)

@@ -1,4 +1,6 @@
 /* Transactions for who operates a cluster: seeing them, ending one by hand, and dropping a group that may have some. */
+#include "access/figure_writer.h"
+#include "base/sorted.h"
 #include "access/known_group.h"
 #include "base/time.h"
 #include "front/resp/core/front_errand.h"
@@ -189,9 +191,11 @@ void tx_print_info(struct front *front, struct buffer *out)
         kind->oldest_ms = reports.report.age_ms > kind->oldest_ms ? reports.report.age_ms : kind->oldest_ms;
         waiters += reports.report.waiters;
     }
-    front_print(out,
-                "tx_open:%u\r\ntx_open_oldest_ms:%u\r\ntx_in_doubt:%u\r\ntx_in_doubt_oldest_ms:%u\r\ntx_waiters:%u\r\n",
-                open.count, open.oldest_ms, in_doubt.count, in_doubt.oldest_ms, waiters);
+    figure_put_line(out, .info.tx_open, open.count);
+    figure_put_line(out, .info.tx_open_oldest_ms, open.oldest_ms);
+    figure_put_line(out, .info.tx_in_doubt, in_doubt.count);
+    figure_put_line(out, .info.tx_in_doubt_oldest_ms, in_doubt.oldest_ms);
+    figure_put_line(out, .info.tx_waiters, waiters);
 }
 
 struct lasting {
@@ -212,36 +216,39 @@ static uint32_t find_lasting(struct front *front, struct lasting found[LASTING_M
     struct reports reports;
     uint32_t count = 0;
     for (reports_begin(&reports, front); reports_next(&reports);) {
-        uint32_t at = count;
         if (reports.report.age_ms < LASTING_MS)
             continue;
-        for (; at > 0 && matters_more(&reports.report, &found[at - 1].report); at--)
-            found[at] = found[at - 1];
-        found[at] = (struct lasting){reports.group, reports.report};
+        sorted_insert(found, count, ((struct lasting){reports.group, reports.report}),
+                      matters_more(&added.report, &listed.report));
         count += count < LASTING_MAX;
     }
     return count;
 }
 
+static void print_lasting(struct front *front, const struct lasting *lasting, struct buffer *out)
+{
+    const struct tx_report *report = &lasting->report;
+    char id[TX_ID_TEXT_SIZE], awaited[TX_ID_TEXT_SIZE];
+    struct text text = text_begin(id, sizeof id);
+    tx_id_print(&text, report->id);
+    text = text_begin(awaited, sizeof awaited);
+    name_awaited(front, report, &text);
+    figure_put(out, .id, id);
+    figure_put(out, .transaction->group, front_name_of_group(front, lasting->group));
+    figure_put(out, .state, states[report->state]);
+    figure_put(out, .age_ms, report->age_ms);
+    figure_put(out, .waits_for, awaited);
+    figure_put(out, .keys, report->keys);
+    figure_put(out, .waiters, report->waiters);
+}
+
 void tx_print_status(struct front *front, struct buffer *out)
 {
     struct lasting found[LASTING_MAX + 1];
-    uint32_t count = find_lasting(front, found);
-    front_print(out, ",\"transactions\":[");
-    for (uint32_t i = 0; i < count; i++) {
-        const struct tx_report *report = &found[i].report;
-        char id[TX_ID_TEXT_SIZE], awaited[TX_ID_TEXT_SIZE];
-        struct text text = text_begin(id, sizeof id);
-        tx_id_print(&text, report->id);
-        text = text_begin(awaited, sizeof awaited);
-        name_awaited(front, report, &text);
-        front_print(out, "%s{\"id\":\"%s\",\"group\":", i > 0 ? "," : "", id);
-        front_print_json(out, span_string(front_name_of_group(front, found[i].group)));
-        front_print(out, ",\"state\":\"%s\",\"age_ms\":%u,\"waits_for\":", states[report->state], report->age_ms);
-        front_print_json(out, span_string(awaited));
-        front_print(out, ",\"keys\":%u,\"waiters\":%u}", report->keys, report->waiters);
-    }
-    front_print(out, "]");
+    FIGURES_IN (out, .transactions)
+        for (uint32_t i = 0, count = find_lasting(front, found); i < count; i++)
+            FIGURES_OBJECT (out)
+                print_lasting(front, &found[i], out);
 }
 
 /* ---- TX.RESOLVE id COMMIT|ABORT ---- */

@@ -18,6 +18,7 @@
 #include <sys/stat.h>
 #include <sys/vfs.h>
 
+#include "access/figure_writer.h"
 #include "base/error.h"
 #include "base/heap_system.h"
 #include "front/resp/core/front_text.h"
@@ -689,28 +690,33 @@ int64_t host_disks_awaited_ns(const struct real_host *host, const char **directo
     return oldest_ns;
 }
 
+static void print_side(const struct side *side, const char *name, struct buffer *out)
+{
+    const struct mirror_status *status = status_of(side);
+    figure_put(out, .side, name);
+    figure_put(out, .state, mirror_state_name(status->state));
+    figure_put(out, .current, status->state == MIRROR_CURRENT);
+    figure_put(out, .reason, status->reason);
+    figure_put(out, .directory, side->path);
+    host_print_path(out, FIGURE(.path), side->path);
+    if (status->state != MIRROR_AWAY) {
+        figure_put(out, .bytes, real_disk_total(side->disk));
+        figure_put(out, .free_bytes, real_disk_space(side->disk).free_bytes);
+        figure_put(out, .in_memory, real_disk_space(side->disk).in_memory);
+    }
+    figure_put(out, .left_bytes, status->total_bytes - status->copied_bytes);
+    figure_put(out, .total_bytes, status->total_bytes);
+    figure_put(out, .failures, status->failures);
+    figure_put(out, .refills, status->refills);
+    figure_put(out, .repaired_blocks, status->repaired_blocks);
+}
+
 void host_mirror_print_figures(const struct real_host *host, struct buffer *out)
 {
-    for (unsigned place = 0; host->mirror != NULL && place < MIRROR_SIDES; place++) {
-        const struct side *side = &host->mirror->sides[place];
-        const struct mirror_status *status = status_of(side);
-        front_print(
-            out, "%s{\"side\":\"%s\",\"state\":\"%s\",\"current\":%s,\"reason\":", place == 0 ? ",\"mirror\":[" : ",",
-            side_names[place], mirror_state_name(status->state), status->state == MIRROR_CURRENT ? "true" : "false");
-        front_print_json(out, span_string(status->reason));
-        front_print(out, ",\"directory\":");
-        front_print_json(out, span_string(side->path));
-        host_print_path(out, "path", side->path);
-        if (status->state != MIRROR_AWAY)
-            front_print(out, ",\"bytes\":%" PRIu64 ",\"free_bytes\":%" PRIu64 ",\"in_memory\":%s",
-                        real_disk_total(side->disk), real_disk_space(side->disk).free_bytes,
-                        real_disk_space(side->disk).in_memory ? "true" : "false");
-        front_print(out,
-                    ",\"left_bytes\":%" PRIu64 ",\"total_bytes\":%" PRIu64 ",\"failures\":%" PRIu64
-                    ",\"refills\":%" PRIu64 ",\"repaired_blocks\":%" PRIu64 "}%s",
-                    status->total_bytes - status->copied_bytes, status->total_bytes, status->failures, status->refills,
-                    status->repaired_blocks, place == MIRROR_SIDES - 1 ? "]" : "");
-    }
+    FIGURES_IF_ANY (out, .mirror)
+        for (unsigned place = 0; host->mirror != NULL && place < MIRROR_SIDES; place++)
+            FIGURES_OBJECT (out)
+                print_side(&host->mirror->sides[place], side_names[place], out);
 }
 
 void host_mirror_print_info(void *context, struct buffer *out)
