@@ -51,14 +51,6 @@ struct front_setup {
     struct front_surroundings surroundings; /* may be all zeros */
 };
 
-enum { FRONT_FIGURES_MAX = 16 };
-
-/* A number for `lockstep status` and the metrics. Those know "connections", "requests" and "errors" of any front. */
-struct front_figure {
-    const char *name;
-    uint64_t value;
-};
-
 /* Where the answer to a datagram goes. Only the host understands it; the front copies it. */
 struct return_address {
     uint8_t bytes[64];
@@ -141,8 +133,8 @@ struct front_kind {
     /* The same of work that the front's turns leave out by mistake. It changes nothing, and may cost more than a turn,
      * so not every simulated run asks. May be NULL. */
     const char *(*overslept)(const void *front);
-    /* Fills in the first entries of an array of zeros. May be NULL. */
-    void (*figures)(const void *front, struct front_figure out[FRONT_FIGURES_MAX]);
+    /* Adds .connections, .requests, .errors and its own figures to LOCKSTEP STATUS (figure_writer.h). May be NULL. */
+    void (*figures)(const void *front, struct buffer *out);
     /* What it serves and the same front of another node may not, such as zones. The real host tells the other nodes
      * (node/node_ports.h). Returns their number. May be NULL. */
     uint32_t (*subjects)(const void *front, struct span out[FRONT_SUBJECTS_MAX]);

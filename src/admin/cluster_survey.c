@@ -22,7 +22,7 @@ enum cluster_outcome cluster_status(struct cluster_link *link, json_t **out)
     /* Incarnations take all 64 bits, which jansson's integers cannot hold. */
     json_t *status = answer.text != NULL ? json_loadb(answer.text, answer.size, JSON_DECODE_INT_AS_REAL, NULL) : NULL;
     resp_value_free(&answer);
-    if (json_is_number(json_object_get(status, "node"))) {
+    if (json_is_number(figure_at(status, .node))) {
         *out = status;
         return CLUSTER_OK;
     }
@@ -51,13 +51,13 @@ struct visits {
 
 static uint32_t id_of(const json_t *node)
 {
-    return figure_id(node, "node");
+    return figure_id(node, .node);
 }
 
 /* Gateways and nodes with an empty directory name no cluster, and may belong to any. */
 static bool belongs_to(const json_t *node, const char *cluster)
 {
-    const char *own = figure_text(node, "cluster_id");
+    const char *own = figure_text(node, .cluster_id);
     return own[0] == '\0' || cluster[0] == '\0' || strcmp(own, cluster) == 0;
 }
 
@@ -90,9 +90,9 @@ static void plan_visit(struct visits *visits, const char *address)
 
 static void plan_peers(struct visits *visits, const json_t *node)
 {
-    FOR_EACH (peer, figure_at(node, "peers"))
-        if (answer_of(visits, id_of(peer), figure_text(node, "cluster_id")) == NULL)
-            plan_visit(visits, figure_text(peer, "client_address"));
+    FOR_EACH (peer, figure_list(node, .peers))
+        if (answer_of(visits, id_of(peer), figure_text(node, .cluster_id)) == NULL)
+            plan_visit(visits, figure_text(peer, .client_address));
 }
 
 static void *make_visit(void *context)
@@ -101,7 +101,7 @@ static void *make_visit(void *context)
     visit->outcome = visit->read(&visit->link, &visit->node);
     cluster_close(&visit->link);
     if (visit->outcome == CLUSTER_OK)
-        json_object_set_new(visit->node, "address", json_string(visit->link.address));
+        figure_set(visit->node, .address, json_string(visit->link.address));
     return NULL;
 }
 
@@ -129,10 +129,10 @@ static const char *main_cluster(const struct visits *visits)
     const char *best = "";
     size_t best_weight = 0;
     EACH_VISIT (visit, visits) {
-        const char *cluster = figure_text(visit->node, "cluster_id");
-        size_t weight = json_array_size(json_object_get(visit->node, "peers"));
+        const char *cluster = figure_text(visit->node, .cluster_id);
+        size_t weight = json_array_size(figure_list(visit->node, .peers));
         EACH_VISIT (other, visits)
-            if (strcmp(figure_text(other->node, "cluster_id"), cluster) == 0 &&
+            if (strcmp(figure_text(other->node, .cluster_id), cluster) == 0 &&
                 answer_of(visits, id_of(other->node), cluster) == other->node)
                 weight += CLUSTER_NODES_MAX;
         if (cluster[0] != '\0' && weight > best_weight) {
@@ -155,7 +155,7 @@ static void insert_in_order(json_t *nodes, json_t *node)
 static const char *address_of(const json_t *nodes, uint32_t id)
 {
     FOR_EACH (node, nodes) {
-        const char *address = figure_text(figure_find(figure_at(node, "peers"), "node", id), "client_address");
+        const char *address = figure_text(figure_find(figure_list(node, .peers), .node, id), .client_address);
         if (address[0] != '\0')
             return address;
     }
@@ -171,9 +171,9 @@ static json_t *foreign_node(uint32_t id, json_t *foreign)
 {
     char why[CLUSTER_WHY_SIZE];
     snprintf(why, sizeof why, "node %u of another cluster answers at %s", id_of(foreign),
-             figure_text(foreign, "address"));
-    json_t *node = silent_node(id, figure_text(foreign, "address"), false, why);
-    json_object_set(node, "foreign", foreign);
+             figure_text(foreign, .address));
+    json_t *node = silent_node(id, figure_text(foreign, .address), false, why);
+    json_object_set(node, FIGURE_NAME(.foreign), foreign);
     return node;
 }
 
@@ -181,7 +181,7 @@ static json_t *foreign_node(uint32_t id, json_t *foreign)
 static bool is_connected(const json_t *nodes, uint32_t id)
 {
     FOR_EACH (node, nodes)
-        if (figure_holds(figure_find(figure_at(node, "peers"), "node", id), "connected"))
+        if (figure_holds(figure_find(figure_list(node, .peers), .node, id), .connected))
             return true;
     return false;
 }
@@ -189,7 +189,7 @@ static bool is_connected(const json_t *nodes, uint32_t id)
 static json_t *portless_node(uint32_t id)
 {
     json_t *node = silent_node(id, "", false, "it has no port for clients");
-    json_object_set_new(node, "portless", json_true());
+    figure_set(node, .portless, json_true());
     return node;
 }
 
@@ -209,9 +209,9 @@ static json_t *missing_node(const struct visits *visits, const json_t *nodes, co
         snprintf(why, sizeof why, "node %u answers at its address", id_of(visit->node));
     else if (visit != NULL)
         memcpy(why, visit->link.why, sizeof why);
-    json_t *node = silent_node(id_of(peer), address, figure_holds(peer, "gateway"), why);
+    json_t *node = silent_node(id_of(peer), address, figure_holds(peer, .gateway), why);
     if (visit != NULL && cluster_refuses(visit->outcome))
-        json_object_set_new(node, "refuses", json_true());
+        figure_set(node, .refuses, json_true());
     return node;
 }
 
@@ -224,11 +224,11 @@ static const json_t *best_informed(const struct visits *visits, const char *clus
     EACH_VISIT (visit, visits) {
         if (visit->node == NULL || !belongs_to(visit->node, cluster))
             continue;
-        bool gateway = json_is_true(json_object_get(visit->node, "gateway"));
+        bool gateway = json_is_true(figure_at(visit->node, .gateway));
         if (gateway && best == NULL)
             return visit->node;
-        const json_t *first = json_array_get(json_object_get(visit->node, "groups"), 0);
-        double applied = json_number_value(json_object_get(first, "applied"));
+        const json_t *first = json_array_get(figure_list(visit->node, .groups), 0);
+        double applied = json_number_value(figure_at(first, .applied));
         if (!gateway && applied > best_applied) {
             best = visit->node;
             best_applied = applied;
@@ -240,8 +240,8 @@ static const json_t *best_informed(const struct visits *visits, const char *clus
 static bool lists_foreign(const json_t *nodes, const json_t *foreign)
 {
     FOR_EACH (node, nodes) {
-        const json_t *listed = figure_at(node, "foreign");
-        if (listed != NULL && id_of(listed) == id_of(foreign) && belongs_to(listed, figure_text(foreign, "cluster_id")))
+        const json_t *listed = figure_at(node, .foreign);
+        if (listed != NULL && id_of(listed) == id_of(foreign) && belongs_to(listed, figure_text(foreign, .cluster_id)))
             return true;
     }
     return false;
@@ -254,9 +254,9 @@ static json_t *assemble(const struct visits *visits)
     EACH_VISIT (visit, visits)
         if (visit->node != NULL && answer_of(visits, id_of(visit->node), cluster) == visit->node)
             insert_in_order(nodes, json_incref(visit->node));
-    const json_t *peers = json_object_get(best_informed(visits, cluster), "peers");
+    const json_t *peers = figure_at(best_informed(visits, cluster), .peers);
     FOR_EACH (peer, peers)
-        if (json_array_size(nodes) < CLUSTER_NODES_MAX && figure_find(nodes, "node", id_of(peer)) == NULL)
+        if (json_array_size(nodes) < CLUSTER_NODES_MAX && figure_find(nodes, .node, id_of(peer)) == NULL)
             insert_in_order(nodes, missing_node(visits, nodes, peer, cluster));
     EACH_VISIT (visit, visits)
         if (visit->node != NULL && !belongs_to(visit->node, cluster) && !lists_foreign(nodes, visit->node) &&

@@ -31,7 +31,7 @@ static json_t *fields_of(char *text, const char *separators, char sign)
 void figures_add_info(json_t *status, const char *info)
 {
     char *copy = strdup(info);
-    json_object_set_new(status, "info", fields_of(copy, "\r\n", ':'));
+    figure_set(status, .info, fields_of(copy, "\r\n", ':'));
     free(copy);
 }
 
@@ -39,7 +39,7 @@ json_t *figures_read(const char *status, const char *info)
 {
     /* Incarnations take all of 64 bits, which jansson's integers do not. */
     json_t *figures = json_loads(status, JSON_DECODE_INT_AS_REAL, NULL);
-    if (figure_id(figures, "node") == 0) {
+    if (figure_id(figures, .node) == 0) {
         json_decref(figures);
         return NULL;
     }
@@ -47,52 +47,49 @@ json_t *figures_read(const char *status, const char *info)
     return figures;
 }
 
-json_t *figure_at(const json_t *object, const char *path)
+json_t *figure_in(const json_t *object, struct figure figure)
 {
-    for (const char *dot; (dot = strchr(path, '.')) != NULL; path = dot + 1)
-        object = json_object_getn(object, path, (size_t)(dot - path));
-    return json_object_get(object, path);
+    const char *arrow = strchr(figure.path, '>'), *path = arrow != NULL ? arrow + 1 : figure.path;
+    json_t *value = (json_t *)object;
+    /* A path has a space where its line in the source was broken. */
+    for (size_t size; *(path += strspn(path, ". ")) != '\0'; path += size) {
+        size = strcspn(path, ". ");
+        value = json_object_getn(value, path, size);
+    }
+    return value;
 }
 
-double figure(const json_t *object, const char *path)
+double figure_number_of(const json_t *value)
 {
-    const json_t *value = figure_at(object, path);
     if (json_is_boolean(value))
         return json_is_true(value);
     return json_is_number(value) ? json_number_value(value) : (double)NAN;
 }
 
-bool figure_holds(const json_t *object, const char *path)
+long long figure_integer_of(const json_t *value)
 {
-    return figure(object, path) > 0;
-}
-
-long long figure_integer(const json_t *object, const char *path)
-{
-    const json_t *value = figure_at(object, path);
     double real = json_real_value(value);
     return json_is_real(value) && fabs(real) < 0x1p63 ? (long long)real : json_integer_value(value);
 }
 
-uint32_t figure_id(const json_t *object, const char *path)
+uint32_t id_in(const json_t *value)
 {
-    double id = figure(object, path);
+    double id = json_number_value(value);
     return id > 0 && id <= UINT32_MAX ? (uint32_t)id : 0;
 }
 
-const char *figure_text(const json_t *object, const char *path)
+const char *figure_text_of(const json_t *value)
 {
-    const char *text = json_string_value(figure_at(object, path));
-    return text != NULL ? text : "";
+    return json_is_string(value) ? json_string_value(value) : "";
 }
 
-json_t *figure_find(const json_t *array, const char *path, uint32_t id)
+json_t *figure_element(const json_t *array, struct figure figure, uint32_t id)
 {
     json_t *likely = json_array_get(array, id); /* as with groups, of which there may be many */
-    if (likely != NULL && figure_id(likely, path) == id)
+    if (likely != NULL && id_in(figure_in(likely, figure)) == id)
         return likely;
     FOR_EACH (item, array)
-        if (figure_id(item, path) == id)
+        if (id_in(figure_in(item, figure)) == id)
             return item;
     return NULL;
 }

@@ -154,23 +154,23 @@ static void print_builds(const struct cluster *cluster)
 static void print_fronts(const struct cluster *cluster)
 {
     FOR_EACH (node, cluster->figures)
-        FOR_EACH (front, figure_at(node, "fronts")) {
-            uint32_t port = figure_id(front, "port"), tls_port = figure_id(front, "tls_port");
-            if (figure_at(front, "name_taken") != NULL) {
+        FOR_EACH (front, figure_list(node, .fronts)) {
+            uint32_t port = figure_id(front, .port), tls_port = figure_id(front, .tls_port);
+            if (figure_at(front, .name_taken) != NULL) {
                 printf("node %" PRIu32 " cannot serve %s, because the group %s runs another service\n",
-                       figure_id(node, "node"), figure_text(front, "name"), figure_text(front, "name_taken"));
+                       figure_id(node, .node), figure_text(front, .name), figure_text(front, .name_taken));
                 continue;
             }
-            printf("node %" PRIu32 " serves %s on", figure_id(node, "node"), figure_text(front, "name"));
+            printf("node %" PRIu32 " serves %s on", figure_id(node, .node), figure_text(front, .name));
             if (port != 0)
                 printf(" port %" PRIu32 "%s", port, tls_port != 0 ? " and" : "");
             if (tls_port != 0)
                 printf(" TLS port %" PRIu32, tls_port);
-            if (figure_at(front, "watches") != NULL)
-                printf("; connections: %.0f, watches: %.0f", figure(front, "connections"), figure(front, "watches"));
-            if (figure_at(front, "sessions") != NULL)
-                printf("; connections: %.0f, sessions: %.0f, queued: %.0f, dropped: %.0f", figure(front, "connections"),
-                       figure(front, "sessions"), figure(front, "queued"), figure(front, "dropped"));
+            if (figure_at(front, .watches) != NULL)
+                printf("; connections: %.0f, watches: %.0f", figure(front, .connections), figure(front, .watches));
+            if (figure_at(front, .sessions) != NULL)
+                printf("; connections: %.0f, sessions: %.0f, queued: %.0f, dropped: %.0f", figure(front, .connections),
+                       figure(front, .sessions), figure(front, .queued), figure(front, .dropped));
             putchar('\n');
         }
 }
@@ -180,12 +180,12 @@ static void print_routes(const struct cluster *cluster)
     const char *name;
     json_t *counts;
     FOR_EACH (node, cluster->figures)
-        json_object_foreach (figure_at(node, "routes"), name, counts) {
+        json_object_foreach (figure_at(node, .routes), name, counts) {
             char shown[1100];
             (void)escape_text(shown, sizeof shown, span_string(name), "");
             printf("node %" PRIu32 " runs the route %s; moved: %.0f, dropped: %.0f, dead letters: %.0f\n",
-                   figure_id(node, "node"), shown, figure(counts, "moved"), figure(counts, "dropped"),
-                   figure(counts, "dead"));
+                   figure_id(node, .node), shown, figure(counts, .moved), figure(counts, .dropped),
+                   figure(counts, .dead));
         }
 }
 
@@ -307,7 +307,7 @@ static json_t *shards_json(const struct cluster *cluster, uint32_t node)
 {
     json_t *shards = json_array();
     FOR_EACH (shard, cluster->shards)
-        if (ids_have(figure_at(shard, "members"), node))
+        if (ids_have(figure_list(shard, .shard_row->members), node))
             json_array_append(shards, shard);
     return shards;
 }
@@ -350,12 +350,12 @@ static void print_json(const struct cluster *cluster)
             json_object_set_new(object, "groups", groups_json(node));
             json_object_set_new(object, "transactions", transactions_json(node));
             json_object_set_new(object, "clock_error_ms", json_integer(node->clock_error_ms));
-            json_object_set(object, "clock", figure_at(json_array_get(cluster->figures, i), "clock"));
-            json_object_set(object, "fronts", figure_at(json_array_get(cluster->figures, i), "fronts"));
-            json_object_set(object, "routes", figure_at(json_array_get(cluster->figures, i), "routes"));
+            json_object_set(object, "clock", figure_at(json_array_get(cluster->figures, i), .clock));
+            json_object_set(object, "fronts", figure_at(json_array_get(cluster->figures, i), .fronts));
+            json_object_set(object, "routes", figure_at(json_array_get(cluster->figures, i), .routes));
             json_object_set_new(object, "troubles", troubles_json(node));
             json_object_set_new(object, "waits", json_string(node->waits));
-            if (figure_holds(json_array_get(cluster->figures, i), "superseded"))
+            if (figure_holds(json_array_get(cluster->figures, i), .superseded))
                 json_object_set_new(object, "superseded", json_true());
             json_object_set_new(object, "wrong_answers_of", wrong_answers_json(node));
         } else {
@@ -396,7 +396,7 @@ static int verdict(const struct cluster *cluster)
 {
     bool leader = false;
     FOR_EACH (node, cluster->figures)
-        if (figure_holds(node, "superseded"))
+        if (figure_holds(node, .superseded))
             return CLI_FAILED;
     for (size_t i = 0; i < cluster->count; i++) {
         if (!is_up(cluster, &cluster->nodes[i]) || !knows_all_leaders(&cluster->nodes[i]) ||
@@ -413,20 +413,20 @@ static void print_degraded(const struct cluster *cluster)
 {
     json_t *groups = groups_of(cluster->figures);
     FOR_EACH (group, groups)
-        if (figure(group, "asked_k") > figure(group, "k"))
+        if (figure(group, .asked_k) > figure(group, .k))
             printf("group %s is degraded: it has k = %.0f, and was set up with k = %.0f; `lockstep doctor` says what "
                    "to do\n",
-                   figure_text(group, "name"), figure(group, "k"), figure(group, "asked_k"));
+                   figure_text(group, .name), figure(group, .k), figure(group, .asked_k));
     json_decref(groups);
 }
 
 static void print_verdict(const struct cluster *cluster)
 {
     FOR_EACH (node, cluster->figures)
-        if (figure_holds(node, "superseded"))
+        if (figure_holds(node, .superseded))
             printf("node %" PRIu32 " refuses all reads and writes, because a standby site was promoted; send the "
                    "clients there\n",
-                   figure_id(node, "node"));
+                   figure_id(node, .node));
     for (const struct node_view *node = cluster->nodes; node < cluster->nodes + cluster->count; node++)
         if (node->lacks_quorum)
             printf("gateway %" PRIu32 " is connected with too few nodes to serve; `lockstep doctor` says why\n",
@@ -440,9 +440,9 @@ static void print_verdict(const struct cluster *cluster)
 static bool measure_lag(const json_t *node, const json_t *groups)
 {
     bool is_more = false;
-    FOR_EACH (own, figure_at(node, "groups")) {
-        double lag = figure(figure_find(groups, "group", figure_id(own, "group")), "commit") - figure(own, "applied");
-        if (figure_holds(own, "ordered") && lag > figure(own, "lag")) {
+    FOR_EACH (own, figure_list(node, .groups)) {
+        double lag = figure(figure_find(groups, .group, figure_id(own, .group)), .commit) - figure(own, .applied);
+        if (figure_holds(own, .ordered) && lag > figure(own, .lag)) {
             json_object_set_new(own, "lag", json_real(lag));
             is_more = true;
         }
@@ -454,9 +454,9 @@ static void read_groups_again(json_t *node)
 {
     struct cluster_link link;
     json_t *again = NULL;
-    cluster_link_init(&link, cluster_login_of_process(TIMEOUT_MS), figure_text(node, "address"));
-    if (cluster_status(&link, &again) == CLUSTER_OK && figure(again, "node") == figure(node, "node"))
-        json_object_set(node, "groups", json_object_get(again, "groups"));
+    cluster_link_init(&link, cluster_login_of_process(TIMEOUT_MS), figure_text(node, .address));
+    if (cluster_status(&link, &again) == CLUSTER_OK && figure(again, .node) == figure(node, .node))
+        json_object_set(node, "groups", figure_at(again, .groups));
     cluster_close(&link);
     json_decref(again);
 }
@@ -465,7 +465,7 @@ static bool was_asked_first(const json_t *node)
 {
     const char *addresses = addresses_of_process();
     for (char address[CLUSTER_ADDRESS_SIZE]; addresses_next(&addresses, address, sizeof address);)
-        if (strcmp(address, figure_text(node, "address")) == 0)
+        if (strcmp(address, figure_text(node, .address)) == 0)
             return true;
     return false;
 }
@@ -495,7 +495,7 @@ static bool keep_group(struct cluster *cluster, const char *name)
         found |= kept > 0;
     }
     for (size_t i = json_array_size(cluster->shards); i-- > 0;)
-        if (strcmp(figure_text(json_array_get(cluster->shards, i), "name"), name) != 0)
+        if (strcmp(figure_text(json_array_get(cluster->shards, i), .name), name) != 0)
             json_array_remove(cluster->shards, i);
     return found;
 }

@@ -4,6 +4,7 @@
  * in any order (RFC 7766). */
 #include "front/dns/dns_front.h"
 
+#include "access/figure_writer.h"
 #include "access/option_number.h"
 #include "base/compare.h"
 #include "base/time.h"
@@ -217,12 +218,12 @@ static int64_t next_ns(const void *state)
     return at_ns;
 }
 
-static void figures(const void *state, struct front_figure out[FRONT_FIGURES_MAX])
+static void figures(const void *state, struct buffer *out)
 {
     const struct dns_front *front = state;
-    out[0] = (struct front_figure){"connections", front->connection_count};
-    out[1] = (struct front_figure){"requests", front->requests};
-    out[2] = (struct front_figure){"errors", front->errors};
+    figure_put(out, .connections, front->connection_count);
+    figure_put(out, .requests, front->requests);
+    figure_put(out, .errors, front->errors);
 }
 
 static uint32_t subjects(const void *state, struct span out[FRONT_SUBJECTS_MAX])

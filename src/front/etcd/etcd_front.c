@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "access/figure_writer.h"
 #include "access/option_number.h"
 #include "base/time.h"
 #include "front/etcd/auth/login.h"
@@ -429,14 +430,14 @@ static void stop(void *state)
     }
 }
 
-static void figures(const void *state, struct front_figure out[FRONT_FIGURES_MAX])
+static void figures(const void *state, struct buffer *out)
 {
     const struct etcd_front *front = state;
-    out[0] = (struct front_figure){"connections", front->connection_count};
-    out[1] = (struct front_figure){"requests", front->requests};
-    out[2] = (struct front_figure){"errors", front->errors};
-    out[3] = (struct front_figure){"watches", front->feed->watcher_count};
-    out[4] = (struct front_figure){"watches_behind", watch_feed_count_behind(front->feed)};
+    figure_put(out, .connections, front->connection_count);
+    figure_put(out, .requests, front->requests);
+    figure_put(out, .errors, front->errors);
+    figure_put(out, .watches, front->feed->watcher_count);
+    figure_put(out, .watches_behind, watch_feed_count_behind(front->feed));
 }
 
 const struct front_kind etcd_front_kind = {

@@ -1,6 +1,7 @@
 /* The MQTT front as its host sees it (mqtt_front.h). */
 #include "front/mqtt/mqtt_front.h"
 
+#include "access/figure_writer.h"
 #include "access/service_group.h"
 #include "access/option_number.h"
 #include "base/compare.h"
@@ -138,33 +139,33 @@ static void destroy(void *front)
     broker_link_destroy(((struct mqtt_front *)front)->link);
 }
 
-static void figures(const void *state, struct front_figure out[FRONT_FIGURES_MAX])
+static void figures(const void *state, struct buffer *out)
 {
-    static const char *const drops[BROKER_DROP_COUNT] = {[BROKER_DROP_QUEUE_FULL] = "dropped_queue_full",
-                                                         [BROKER_DROP_EXPIRED] = "dropped_expired",
-                                                         [BROKER_DROP_SESSION_ENDED] = "dropped_session_ended",
-                                                         [BROKER_DROP_REFUSED] = "dropped_refused",
-                                                         [BROKER_DROP_NO_MEMORY] = "dropped_no_memory"};
+    static const struct figure drops[BROKER_DROP_COUNT] = {
+        [BROKER_DROP_QUEUE_FULL] = FIGURE_ENTRY(.dropped_queue_full),
+        [BROKER_DROP_EXPIRED] = FIGURE_ENTRY(.dropped_expired),
+        [BROKER_DROP_SESSION_ENDED] = FIGURE_ENTRY(.dropped_session_ended),
+        [BROKER_DROP_REFUSED] = FIGURE_ENTRY(.dropped_refused),
+        [BROKER_DROP_NO_MEMORY] = FIGURE_ENTRY(.dropped_no_memory)};
     const struct mqtt_front *front = state;
     struct broker_status status;
-    *out++ = (struct front_figure){"connections", front->connection_count};
-    *out++ = (struct front_figure){"requests", front->requests};
-    *out++ = (struct front_figure){"errors", front->errors};
-    *out++ = (struct front_figure){"skipped", front->skipped};
+    figure_put(out, .connections, front->connection_count);
+    figure_put(out, .requests, front->requests);
+    figure_put(out, .errors, front->errors);
+    figure_put(out, .skipped, front->skipped);
     if (!broker_link_status(front->link, &status))
         return;
-    *out++ = (struct front_figure){"sessions", status.sessions};
-    *out++ = (struct front_figure){"subscriptions", status.subscriptions};
-    *out++ = (struct front_figure){"retained", status.retained};
-    *out++ = (struct front_figure){"queued", status.queued};
+    figure_put(out, .sessions, status.sessions);
+    figure_put(out, .subscriptions, status.subscriptions);
+    figure_put(out, .retained, status.retained);
+    figure_put(out, .queued, status.queued);
     uint64_t dropped = 0;
     for (size_t i = 0; i < BROKER_DROP_COUNT; i++) {
-        *out++ = (struct front_figure){drops[i], status.dropped[i]};
+        figure_write_unsigned(out, drops[i], status.dropped[i]);
         dropped += status.dropped[i];
     }
-    *out = (struct front_figure){"dropped", dropped};
+    figure_put(out, .dropped, dropped);
 }
-_Static_assert(9 + BROKER_DROP_COUNT <= FRONT_FIGURES_MAX, "there is room for all figures");
 
 const struct front_kind mqtt_front_kind = {
     .name = "mqtt",

@@ -132,13 +132,8 @@ static void print_fronts(const struct real_host *host, struct buffer *out)
             figure_put(out, .memory_bytes, heap_used(host->sockets[i].heap));
             if (host_front_name_is_taken(host, kind))
                 figure_put(out, .name_taken, kind->group);
-            struct front_figure figures[FRONT_FIGURES_MAX] = {};
             if (kind->figures != NULL)
-                kind->figures(host->fronts[i].state, figures);
-            for (uint32_t j = 0; j < FRONT_FIGURES_MAX && figures[j].name != NULL; j++) {
-                figure_write_key(out, span_string(figures[j].name));
-                figure_write_element(out, figures[j].value);
-            }
+                kind->figures(host->fronts[i].state, out);
         }
 }
 

@@ -223,7 +223,7 @@ static uint64_t find_others(struct donors *donors, uint32_t place)
         cluster_status(&donor->link, &status) != CLUSTER_OK)
         return 0;
     node_view_read(&view, status);
-    uint64_t cluster = strtoull(figure_text(status, "cluster_id"), NULL, 16);
+    uint64_t cluster = strtoull(figure_text(status, .cluster_id), NULL, 16);
     json_decref(status);
     for (uint32_t i = 0; i < view.peer_count; i++)
         donors_add(donors, view.peers[i].address, strlen(view.peers[i].address));

@@ -277,7 +277,7 @@ static bool enough_stay(struct pursuit *pursuit, const struct wish *wish, const 
     json_t *status = shard_ask(client, (const char *const[]){"SHARD.STATUS", NULL});
     if (status == NULL)
         return false;
-    long long wanted = figure_integer(status, "copies");
+    long long wanted = figure_integer(status, .copies);
     json_decref(status);
     return staying >= wanted ||
            pursuit_fail(pursuit,

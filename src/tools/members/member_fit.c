@@ -111,9 +111,9 @@ bool member_fit_undrain(struct pursuit *pursuit, const struct node_set *go)
     const struct shard_client client = {"member", addresses_of_process(), .timeout_ns = pursuit->timeout_ns};
     json_t *status = shard_ask(&client, (const char *const[]){"SHARD.STATUS", NULL});
     bool done = status != NULL;
-    FOR_EACH (each, figure_at(status, "nodes")) {
-        const struct listed_node *node = member_view_node(census_witness(&pursuit->census, 0), figure_id(each, "node"));
-        if (!done || figure_integer(each, "draining") == 0 || node == NULL || !stays(&pursuit->census, go, node))
+    FOR_EACH (each, figure_list(status, .nodes)) {
+        const struct listed_node *node = member_view_node(census_witness(&pursuit->census, 0), figure_id(each, .node));
+        if (!done || figure_integer(each, .draining) == 0 || node == NULL || !stays(&pursuit->census, go, node))
             continue;
         char number[16];
         snprintf(number, sizeof number, "%u", node->seat.node);

@@ -8,6 +8,7 @@
 #include <sodium.h>
 
 #include "admin/figures.h"
+#include "base/sorted.h"
 #include "contract/protocol.h"
 #include "protocol/registry.h"
 
@@ -21,12 +22,8 @@ bool node_set_has(const struct node_set *set, uint32_t node)
 
 void node_set_add(struct node_set *set, uint32_t node)
 {
-    if (set->count == ROSTER_SEATS_MAX || node_set_has(set, node))
-        return;
-    uint32_t place = set->count++;
-    for (; place > 0 && set->nodes[place - 1] > node; place--)
-        set->nodes[place] = set->nodes[place - 1];
-    set->nodes[place] = node;
+    if (set->count < ROSTER_SEATS_MAX && !node_set_has(set, node))
+        sorted_insert(set->nodes, set->count++, node, listed > added);
 }
 
 struct node_set node_set_without(const struct node_set *set, const struct node_set *others)
@@ -52,9 +49,9 @@ const char *node_set_print(const struct node_set *set, char out[NODE_SET_TEXT_SI
 /* ---- JSON ---- */
 
 /* Names and addresses go to terminals. */
-static void copy_word(const json_t *object, const char *name, char *out, size_t size)
+static void copy_word(const char *word, char *out, size_t size)
 {
-    snprintf(out, size, "%s", figure_text(object, name));
+    snprintf(out, size, "%s", word);
     for (; *out != '\0'; out++)
         if (*out <= ' ' || *out > '~')
             *out = '?';
@@ -62,9 +59,9 @@ static void copy_word(const json_t *object, const char *name, char *out, size_t 
 
 static void seat_read(const json_t *object, struct seat *out)
 {
-    const char *key = figure_text(object, "key");
-    out->node = figure_id(object, "node");
-    copy_word(object, "peer_address", out->address, sizeof out->address);
+    const char *key = figure_text(object, .key);
+    out->node = figure_id(object, .node);
+    copy_word(figure_text(object, .peer_address), out->address, sizeof out->address);
     if (sodium_hex2bin(out->key, sizeof out->key, key, strlen(key), NULL, NULL, NULL) != 0)
         memset(out->key, 0, sizeof out->key);
 }
@@ -72,52 +69,52 @@ static void seat_read(const json_t *object, struct seat *out)
 static void node_read(const json_t *object, struct listed_node *out)
 {
     seat_read(object, &out->seat);
-    copy_word(object, "client_address", out->client_address, sizeof out->client_address);
-    out->connected = figure_holds(object, "connected");
-    out->follower = figure_holds(object, "follower");
-    const json_t *replica = json_object_get(object, "replica");
+    copy_word(figure_text(object, .client_address), out->client_address, sizeof out->client_address);
+    out->connected = figure_holds(object, .connected);
+    out->follower = figure_holds(object, .follower);
+    const json_t *replica = figure_at(object, .replica);
     out->replica = (struct replica){replica != NULL ? out->seat.node : 0, .promoted = json_is_false(replica)};
-    out->replica.shares = json_is_true(json_object_get(object, "shares"));
-    copy_word(object, "site", out->replica.site, sizeof out->replica.site);
-    copy_word(object, "follows", out->replica.groups, sizeof out->replica.groups);
+    out->replica.shares = json_is_true(figure_at(object, .shares));
+    copy_word(figure_text(object, .site), out->replica.site, sizeof out->replica.site);
+    copy_word(figure_text(object, .follows), out->replica.groups, sizeof out->replica.groups);
 }
 
-/* Those with that flag; NULL: all. */
-static struct node_set seats_of(const json_t *group, const char *flag)
+/* Those with that flag. With .node it is all of them. */
+static struct node_set seats_of(const json_t *group, struct figure flag)
 {
     struct node_set set = {0};
-    FOR_EACH (seat, figure_at(group, "seats"))
-        if (flag == NULL || figure_holds(seat, flag))
-            node_set_add(&set, figure_id(seat, "node"));
+    FOR_EACH (seat, figure_list(group, .seats))
+        if (figure_number_of(figure_in(seat, flag)) > 0)
+            node_set_add(&set, figure_id(seat, .node));
     return set;
 }
 
 static void group_read(const json_t *object, struct listed_group *out)
 {
-    *out = (struct listed_group){.number = figure_id(object, "group"),
-                                 .instance = figure_id(object, "instance"),
-                                 .k = figure_id(object, "k"),
-                                 .planned_k = figure_id(object, "planned_k"),
-                                 .asked_k = figure_id(object, "asked_k"),
-                                 .version = (uint64_t)figure_integer(object, "version"),
-                                 .seated = seats_of(object, NULL),
-                                 .members = seats_of(object, "member"),
-                                 .planned = seats_of(object, "planned"),
-                                 .filled = seats_of(object, "filled"),
-                                 .leaving = seats_of(object, "leaves"),
-                                 .shard = figure_holds(object, "shard"),
-                                 .leader = figure_id(object, "leader"),
-                                 .stays_for = figure_id(object, "stays_for"),
-                                 .voter = figure_holds(object, "voter")};
-    copy_word(object, "name", out->name, sizeof out->name);
-    copy_word(object, "protocol", out->protocol, sizeof out->protocol);
+    *out = (struct listed_group){.number = figure_id(object, .group),
+                                 .instance = figure_id(object, .instance),
+                                 .k = figure_id(object, .k),
+                                 .planned_k = figure_id(object, .planned_k),
+                                 .asked_k = figure_id(object, .asked_k),
+                                 .version = (uint64_t)figure_integer(object, .member_list->version),
+                                 .seated = seats_of(object, FIGURE(.node)),
+                                 .members = seats_of(object, FIGURE(.member)),
+                                 .planned = seats_of(object, FIGURE(.planned)),
+                                 .filled = seats_of(object, FIGURE(.filled)),
+                                 .leaving = seats_of(object, FIGURE(.leaves)),
+                                 .shard = figure_holds(object, .shard),
+                                 .leader = figure_id(object, .leader),
+                                 .stays_for = figure_id(object, .stays_for),
+                                 .voter = figure_holds(object, .voter)};
+    copy_word(figure_text(object, .name), out->name, sizeof out->name);
+    copy_word(figure_text(object, .protocol), out->protocol, sizeof out->protocol);
 }
 
 static struct node_set changing_nodes(const json_t *intents)
 {
     struct node_set set = {0};
     FOR_EACH (intent, intents)
-        FOR_EACH (node, figure_at(intent, "nodes"))
+        FOR_EACH (node, figure_list(intent, .nodes))
             node_set_add(&set, (uint32_t)json_integer_value(node));
     return set;
 }
@@ -125,21 +122,21 @@ static struct node_set changing_nodes(const json_t *intents)
 bool member_view_read(struct member_view *out, const char *json, size_t size)
 {
     json_t *root = json_loadb(json, size, 0, NULL);
-    *out = (struct member_view){.node = figure_id(root, "node"),
-                                .next = figure_id(root, "next"),
-                                .cluster = strtoull(figure_text(root, "cluster"), NULL, 16),
-                                .tag = strtoull(figure_text(root, "tag"), NULL, 16),
-                                .directory = (uint64_t)figure_integer(root, "directory"),
-                                .signatures = figure_holds(root, "signatures")};
-    snprintf(out->name, sizeof out->name, "%s", figure_text(root, "name"));
-    out->changing = changing_nodes(json_object_get(root, "intents"));
-    const json_t *list = json_object_get(root, "nodes");
+    *out = (struct member_view){.node = figure_id(root, .node),
+                                .next = figure_id(root, .next),
+                                .cluster = strtoull(figure_text(root, .cluster), NULL, 16),
+                                .tag = strtoull(figure_text(root, .tag), NULL, 16),
+                                .directory = (uint64_t)figure_integer(root, .member_list->directory),
+                                .signatures = figure_holds(root, .signatures)};
+    snprintf(out->name, sizeof out->name, "%s", figure_text(root, .name));
+    out->changing = changing_nodes(figure_at(root, .intents));
+    const json_t *list = figure_at(root, .nodes);
     for (size_t i = 0; i < json_array_size(list) && i < ROSTER_NODES_MAX; i++)
         node_read(json_array_get(list, i), &out->nodes[out->node_count++]);
-    list = json_object_get(root, "gateways");
+    list = figure_at(root, .gateways);
     for (size_t i = 0; i < json_array_size(list) && i < DIRECTORY_CLIENTS_MAX; i++)
         seat_read(json_array_get(list, i), &out->gateways[out->gateway_count++]);
-    list = json_object_get(root, "groups");
+    list = figure_at(root, .groups);
     for (size_t i = 0; i < json_array_size(list) && i <= DIRECTORY_GROUPS_MAX; i++)
         group_read(json_array_get(list, i), &out->groups[out->group_count++]);
     json_decref(root);

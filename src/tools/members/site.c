@@ -159,11 +159,11 @@ static bool check_maxmemory(struct pursuit *pursuit, const struct switch_wish *w
         if (view == NULL || !is_heir(wish, node) || !listed_node_is_replica(node))
             continue;
         json_t *status = status_of(view);
-        if (figure_at(status, "effective_maxmemory") == NULL)
+        if (figure_at(status, .effective_maxmemory) == NULL)
             fprintf(stderr, "lockstep site: warning: cannot read the maxmemory of node %u; check that its data fits\n",
                     node->seat.node);
-        double limit = figure(status, "effective_maxmemory"), used = figure(status, "info.used_memory_dataset");
-        used -= figure_holds(status, "service_bytes") ? figure(status, "service_bytes") : 0;
+        double limit = figure(status, .effective_maxmemory), used = figure(status, .info.used_memory_dataset);
+        used -= figure_holds(status, .service_bytes) ? figure(status, .service_bytes) : 0;
         json_decref(status);
         if (limit > 0 && used > excess_max * limit)
             return pursuit_fail(pursuit,

@@ -50,19 +50,19 @@ static bool measure(const struct shard_client *client, struct slot_size *slots)
 static bool all_nodes_get_all_shards(const json_t *status)
 {
     long long voters = 0, shards = 0;
-    FOR_EACH (node, figure_at(status, "nodes")) {
-        voters += figure_integer(node, "replica") == 0;
-        shards += figure_integer(node, "shards");
+    FOR_EACH (node, figure_list(status, .nodes)) {
+        voters += !figure_holds(node, .replica);
+        shards += figure_integer(node, .shard_status->shards);
     }
-    return shards == 0 && voters <= figure_integer(status, "copies");
+    return shards == 0 && voters <= figure_integer(status, .copies);
 }
 
 json_t *large_slots_find(const struct shard_client *client)
 {
     json_t *found = json_array(), *status = shard_ask(client, (const char *const[]){"SHARD.STATUS", NULL});
-    long long room = figure_integer(status, "slot_room");
+    long long room = figure_integer(status, .slot_room);
     struct slot_size *slots = NULL;
-    bool is_measured = figure_integer(status, "fullest_bytes") > room &&
+    bool is_measured = figure_integer(status, .fullest_bytes) > room &&
                        measure(client, slots = calloc(SLOT_COUNT, sizeof *slots));
     for (int slot = 0; is_measured && slot < SLOT_COUNT; slot++) {
         const struct slot_size *at = &slots[slot];
@@ -79,7 +79,7 @@ json_t *large_slots_find(const struct shard_client *client)
 
 bool large_slots_stop_split(const json_t *slots)
 {
-    return figure_holds(json_array_get(slots, 0), "stops_split");
+    return figure_holds(json_array_get(slots, 0), .stops_split);
 }
 
 void large_slots_print(FILE *out, const json_t *slots)
@@ -89,8 +89,8 @@ void large_slots_print(FILE *out, const json_t *slots)
     for (size_t i = 0; i < count && i < LINES_MAX; i++) {
         const json_t *slot = json_array_get(slots, i);
         fprintf(out, "The key %s takes %s, and its slot %lld takes %s. The fullest node has room for %s more.\n",
-                figure_text(slot, "key"), amount_of_bytes(figure(slot, "key_bytes")).text, figure_integer(slot, "slot"),
-                amount_of_bytes(figure(slot, "bytes")).text, amount_of_bytes(figure(slot, "room")).text);
+                figure_text(slot, .key), amount_of_bytes(figure(slot, .key_bytes)).text, figure_integer(slot, .slot),
+                amount_of_bytes(figure(slot, .bytes)).text, amount_of_bytes(figure(slot, .room)).text);
     }
     if (count > LINES_MAX)
         fprintf(out, "Further slots that are too large: %zu\n", count - LINES_MAX);

@@ -46,11 +46,11 @@ static void add_candidate(struct usage *usage, const char *prefix, double runs)
 
 static double data_bytes(const json_t *node)
 {
-    double bytes = figure(figure_find(figure_at(node, "groups"), "group", 0), "bytes");
-    if (figure_at(node, "shards") != NULL)
+    double bytes = figure(figure_find(figure_list(node, .groups), .group, 0), .bytes);
+    if (figure_at(node, .shards) != NULL)
         bytes = 0;
-    FOR_EACH (shard, figure_at(node, "shards"))
-        bytes += fmax(figure(shard, "bytes"), 0);
+    FOR_EACH (shard, figure_list(node, .shards))
+        bytes += fmax(figure(shard, .bytes), 0);
     return bytes;
 }
 
@@ -63,16 +63,16 @@ static int by_prefix(const void *one, const void *other)
 static void read_usage(const json_t *nodes, struct usage *usage)
 {
     FOR_EACH (node, nodes) {
-        if (figure_at(node, "silent") != NULL || figure_holds(node, "gateway"))
+        if (figure_at(node, .silent) != NULL || figure_holds(node, .gateway))
             continue;
-        usage->is_sharded |= figure_at(node, "shards") != NULL;
+        usage->is_sharded |= figure_at(node, .shards) != NULL;
         if (usage->address == NULL || data_bytes(node) > usage->bytes) {
-            usage->address = figure_text(node, "address");
+            usage->address = figure_text(node, .address);
             usage->bytes = fmax(data_bytes(node), 0);
-            usage->pending = figure_at(node, "pending_prefixes");
+            usage->pending = figure_at(node, .pending_prefixes);
         }
-        FOR_EACH (seen, figure_at(node, "script_prefixes"))
-            add_candidate(usage, figure_text(seen, "prefix"), figure(seen, "uses"));
+        FOR_EACH (seen, figure_list(node, .script_prefixes))
+            add_candidate(usage, figure_text(seen, .prefix), figure(seen, .uses));
     }
     qsort(usage->candidates, usage->count, sizeof *usage->candidates, by_prefix);
 }
@@ -89,10 +89,10 @@ static void decide(json_t *plan, struct candidate candidate, bool together, stru
 static bool is_covered(const json_t *plan, const struct usage *usage, const char *prefix)
 {
     FOR_EACH (entry, plan)
-        if (figure_holds(entry, "together") && begins_with(prefix, figure_text(entry, "prefix")))
+        if (figure_holds(entry, .together) && begins_with(prefix, figure_text(entry, .prefix)))
             return true;
     FOR_EACH (entry, usage->pending)
-        if (begins_with(prefix, figure_text(entry, "prefix")))
+        if (begins_with(prefix, figure_text(entry, .prefix)))
             return true;
     return false;
 }
@@ -100,8 +100,8 @@ static bool is_covered(const json_t *plan, const struct usage *usage, const char
 static const char *pending_within(const struct usage *usage, const char *prefix)
 {
     FOR_EACH (entry, usage->pending)
-        if (begins_with(figure_text(entry, "prefix"), prefix))
-            return figure_text(entry, "prefix");
+        if (begins_with(figure_text(entry, .prefix), prefix))
+            return figure_text(entry, .prefix);
     return NULL;
 }
 
@@ -181,10 +181,10 @@ json_t *prefix_plan_make(const struct shard_client *client, uint32_t shards)
 void prefix_plan_carry_out(const struct shard_client *client, json_t *plan)
 {
     FOR_EACH (entry, plan)
-        if (figure_holds(entry, "together") &&
-            !shard_tell(client, (const char *const[]){"SHARD.TOGETHER", figure_text(entry, "prefix"), NULL})) {
-            json_object_set_new(entry, "together", json_false());
-            json_object_set_new(entry, "why", json_string("the cluster has not confirmed the request"));
+        if (figure_holds(entry, .together) &&
+            !shard_tell(client, (const char *const[]){"SHARD.TOGETHER", figure_text(entry, .prefix), NULL})) {
+            figure_set(entry, .together, json_false());
+            figure_set(entry, .why, json_string("the cluster has not confirmed the request"));
         }
 }
 
@@ -192,15 +192,15 @@ void prefix_plan_print(FILE *out, const json_t *plan, bool is_dry)
 {
     bool leaves_some = false;
     FOR_EACH (entry, plan) {
-        const char *prefix = figure_text(entry, "prefix"), *why = figure_text(entry, "why");
+        const char *prefix = figure_text(entry, .prefix), *why = figure_text(entry, .why);
         char word[8 * KEY_PREFIX_SIZE_MAX];
-        bool together = figure_holds(entry, "together");
+        bool together = figure_holds(entry, .together);
         const char *verb = is_dry ? together ? "Would keep" : "Would not keep" : together ? "Keeping" : "Not keeping";
         if (prefix[0] == '\0')
             fprintf(out, "The prefixes that scripts use are unknown: %s\n", why);
         else
             fprintf(out, "%s the prefix %s together (script runs: %lld): %s\n", verb,
-                    words_for_shell(prefix, word, sizeof word), figure_integer(entry, "script_runs"), why);
+                    words_for_shell(prefix, word, sizeof word), figure_integer(entry, .script_runs), why);
         leaves_some |= !together && prefix[0] != '\0';
     }
     if (leaves_some)

@@ -106,7 +106,7 @@ static json_t *ask_cluster(const struct repair *repair, const char *command)
 static const json_t *find_shard(const json_t *shards, const char *name)
 {
     FOR_EACH (shard, shards)
-        if (strcmp(figure_text(shard, "name"), name) == 0)
+        if (strcmp(figure_text(shard, .name), name) == 0)
             return shard;
     moving_fail("there is no shard of that name; `lockstep shard list` shows the names in its first column");
 }
@@ -114,12 +114,12 @@ static const json_t *find_shard(const json_t *shards, const char *name)
 static void add_witness(struct repair *repair, const json_t *node, const json_t *shard)
 {
     struct witness *witness = &repair->witnesses[repair->witness_count++];
-    const char *address = figure_text(node, "client_address");
-    witness->id = figure_id(node, "node");
-    FOR_EACH (id, figure_at(shard, "members"))
+    const char *address = figure_text(node, .client_address);
+    witness->id = figure_id(node, .node);
+    FOR_EACH (id, figure_list(shard, .shard_row->members))
         witness->is_member |= json_integer_value(id) == witness->id;
     cluster_link_init(&witness->link, cluster_login_of_process(ANSWER_MS), address);
-    enum cluster_outcome outcome = address[0] != '\0' ? witness_look(witness, figure_id(shard, "group"))
+    enum cluster_outcome outcome = address[0] != '\0' ? witness_look(witness, figure_id(shard, .group))
                                                       : CLUSTER_UNREACHABLE;
     if (outcome != CLUSTER_OK && !cluster_may_pass(outcome))
         moving_fail("node %u may have a copy, and cannot be asked: %s", witness->id, witness->link.why);
@@ -144,7 +144,7 @@ void repair_survey(struct repair *repair, const char *name)
     json_t *shards = ask_cluster(repair, "SHARD.LIST"), *text = ask_cluster(repair, "MEMBER.LIST");
     json_t *members = json_is_string(text) ? json_loads(json_string_value(text), JSON_DECODE_INT_AS_REAL, NULL) : NULL;
     const json_t *shard = find_shard(shards, name);
-    FOR_EACH (node, figure_at(members, "nodes"))
+    FOR_EACH (node, figure_list(members, .nodes))
         if (repair->witness_count < ROSTER_NODES_MAX)
             add_witness(repair, node, shard);
     if (repair->latest == NULL)
@@ -170,7 +170,7 @@ static bool is_chosen(const struct repair_wish *wish, uint32_t id)
 static bool shares_zone(const struct repair_wish *wish, const json_t *nodes, const json_t *node)
 {
     for (uint32_t i = 0; i < wish->count; i++)
-        if (strcmp(figure_text(figure_find(nodes, "node", wish->nodes[i]), "zone"), figure_text(node, "zone")) == 0)
+        if (strcmp(figure_text(figure_find(nodes, .node, wish->nodes[i]), .zone), figure_text(node, .zone)) == 0)
             return true;
     return false;
 }
@@ -179,13 +179,13 @@ static bool shares_zone(const struct repair_wish *wish, const json_t *nodes, con
 static long long rank_of(const struct witness *witness, const json_t *nodes, const struct repair_wish *wish,
                          uint64_t bytes)
 {
-    const json_t *node = figure_find(nodes, "node", witness->id);
-    long long used = figure_integer(node, "bytes"), capacity = figure_integer(node, "capacity");
+    const json_t *node = figure_find(nodes, .node, witness->id);
+    long long used = figure_integer(node, .bytes), capacity = figure_integer(node, .capacity);
     bool has_room = witness->has_copy || capacity == 0 || used + (long long)bytes <= capacity;
-    if (!witness->answers || node == NULL || figure_integer(node, "replica") != 0 || !has_room ||
-        witness->copy.is_suspended || is_chosen(wish, witness->id))
+    if (!witness->answers || node == NULL || figure_holds(node, .replica) || !has_room || witness->copy.is_suspended ||
+        is_chosen(wish, witness->id))
         return -1;
-    int drawbacks = 4 * (figure_integer(node, "draining") != 0) + 2 * shares_zone(wish, nodes, node) +
+    int drawbacks = 4 * (figure_integer(node, .draining) != 0) + 2 * shares_zone(wish, nodes, node) +
                     !witness->is_member;
     return (long long)drawbacks << 56 | used;
 }
@@ -193,9 +193,9 @@ static long long rank_of(const struct witness *witness, const json_t *nodes, con
 struct witness *repair_choose_members(struct repair *repair, const struct witness *source, uint64_t bytes,
                                       struct repair_wish *out)
 {
-    json_t *status = ask_cluster(repair, "SHARD.STATUS"), *nodes = figure_at(status, "nodes");
+    json_t *status = ask_cluster(repair, "SHARD.STATUS"), *nodes = figure_at(status, .nodes);
     struct witness *first = NULL;
-    while (out->count < figure_integer(status, "copies") && out->count < ROSTER_MEMBERS_MAX) {
+    while (out->count < figure_integer(status, .copies) && out->count < ROSTER_MEMBERS_MAX) {
         struct witness *best = NULL;
         long long best_rank = 0;
         for (struct witness *at = repair->witnesses; at < repair->witnesses + repair->witness_count; at++) {

@@ -22,10 +22,15 @@ struct wish {
     struct repair_options repair;
 };
 
-static const char *text_of(const json_t *object, const char *name)
+static const char *or_dash(const char *text)
 {
-    const char *text = json_string_value(json_object_get(object, name));
-    return text != NULL && *text != '\0' ? text : "-";
+    return *text != '\0' ? text : "-";
+}
+
+/* For the balancer's settings whose names have a hyphen, which no entry of the table of figures can have. */
+static long long setting_of(const json_t *status, const char *name)
+{
+    return json_integer_value(json_object_get(status, name));
 }
 
 static int print_nodes(const json_t *list)
@@ -49,18 +54,18 @@ static void print_list(const json_t *shards)
              ? "SHARD       SLOTS        LEADER        KEYS       MIB     OPS/S  MEMBERS         STATE"
              : "The cluster has no shards; `lockstep shard split --into N` makes some.");
     for (size_t i = 0; i < json_array_size(shards); i++) {
-        const json_t *shard = json_array_get(shards, i), *moving = json_object_get(shard, "moving");
-        printf("%-10s %5lld-%-6lld %7lld %11lld %9.1f %9lld  ", text_of(shard, "name"),
-               figure_integer(shard, "first_slot"), figure_integer(shard, "last_slot"), figure_integer(shard, "leader"),
-               figure_integer(shard, "keys"), (double)figure_integer(shard, "bytes") / (1 << 20),
-               figure_integer(shard, "ops"));
-        int width = print_nodes(json_object_get(shard, "members"));
-        printf("%*s %s%s", width < 15 ? 15 - width : 0, "", text_of(shard, "state"),
+        const json_t *shard = json_array_get(shards, i), *moving = figure_at(shard, .moving);
+        printf("%-10s %5lld-%-6lld %7lld %11lld %9.1f %9lld  ", or_dash(figure_text(shard, .name)),
+               figure_integer(shard, .first_slot), figure_integer(shard, .last_slot), figure_integer(shard, .leader),
+               figure_integer(shard, .keys), (double)figure_integer(shard, .bytes) / (1 << 20),
+               figure_integer(shard, .ops));
+        int width = print_nodes(figure_list(shard, .shard_row->members));
+        printf("%*s %s%s", width < 15 ? 15 - width : 0, "", or_dash(figure_text(shard, .state)),
                json_array_size(moving) > 0 ? " to " : "");
         print_nodes(moving);
-        if (*figure_text(shard, "prefix") != '\0')
-            print_prefix("; only keys with the prefix ", figure_text(shard, "prefix"));
-        printf("%s%s\n", *figure_text(shard, "transfer") != '\0' ? "; " : "", figure_text(shard, "transfer"));
+        if (*figure_text(shard, .prefix) != '\0')
+            print_prefix("; only keys with the prefix ", figure_text(shard, .prefix));
+        printf("%s%s\n", *figure_text(shard, .transfer) != '\0' ? "; " : "", figure_text(shard, .transfer));
     }
 }
 
@@ -78,27 +83,27 @@ static void print_steps(const json_t *steps)
 
 static void print_status(const json_t *status)
 {
-    const json_t *nodes = json_object_get(status, "nodes");
-    printf("automatic balancing is %s; steps pending: %lld\n", figure_integer(status, "automatic") != 0 ? "on" : "off",
-           figure_integer(status, "pending"));
+    const json_t *nodes = figure_at(status, .nodes);
+    printf("automatic balancing is %s; steps pending: %lld\n", figure_integer(status, .automatic) != 0 ? "on" : "off",
+           figure_integer(status, .pending));
     printf("copies %lld, moves %lld, split-bytes %lld, split-ops %lld, dead-after-ms %lld\n",
-           figure_integer(status, "copies"), figure_integer(status, "moves"), figure_integer(status, "split-bytes"),
-           figure_integer(status, "split-ops"), figure_integer(status, "dead-after-ms"));
+           figure_integer(status, .copies), figure_integer(status, .moves), setting_of(status, "split-bytes"),
+           setting_of(status, "split-ops"), setting_of(status, "dead-after-ms"));
     if (json_object_get(status, "min-shards") != NULL)
-        printf("min-shards %lld, merge-after-ms %lld\n", figure_integer(status, "min-shards"),
-               figure_integer(status, "merge-after-ms"));
-    print_lines("now: ", json_object_get(status, "running"));
-    print_lines("next: ", json_object_get(status, "next"));
-    print_lines("waiting: ", json_object_get(status, "obstacles"));
-    print_lines("given up: ", json_object_get(status, "failures"));
+        printf("min-shards %lld, merge-after-ms %lld\n", setting_of(status, "min-shards"),
+               setting_of(status, "merge-after-ms"));
+    print_lines("now: ", figure_at(status, .running));
+    print_lines("next: ", figure_list(status, .shard_status->next));
+    print_lines("waiting: ", figure_at(status, .obstacles));
+    print_lines("given up: ", figure_list(status, .shard_status->failures));
     puts("\nNODE  SHARDS   LEADS       MIB        OF  ZONE          STATE");
     FOR_EACH (node, nodes) {
-        printf("%4lld %7lld %7lld %9lld %9lld  %-13s %s%s%s%s\n", figure_integer(node, "node"),
-               figure_integer(node, "shards"), figure_integer(node, "leads"), figure_integer(node, "bytes") >> 20,
-               figure_integer(node, "capacity") >> 20, text_of(node, "zone"), text_of(node, "state"),
-               figure_integer(node, "replica") != 0 ? ", replica" : "",
-               figure_integer(node, "draining") != 0 ? ", draining" : "",
-               figure_integer(node, "disk_full") != 0 ? ", disk full" : "");
+        printf("%4lld %7lld %7lld %9lld %9lld  %-13s %s%s%s%s\n", figure_integer(node, .node),
+               figure_integer(node, .shard_status->shards), figure_integer(node, .leads),
+               figure_integer(node, .bytes) >> 20, figure_integer(node, .capacity) >> 20,
+               or_dash(figure_text(node, .zone)), or_dash(figure_text(node, .state)),
+               figure_holds(node, .replica) ? ", replica" : "", figure_holds(node, .draining) ? ", draining" : "",
+               figure_holds(node, .disk_full) ? ", disk full" : "");
     }
 }
 
@@ -136,8 +141,8 @@ static bool change(struct wish *wish, const char *const *words)
 static bool has_copy(const json_t *shards, const char *name, const char *node)
 {
     for (size_t i = 0; i < json_array_size(shards); i++) {
-        const json_t *shard = json_array_get(shards, i), *members = json_object_get(shard, "members");
-        if (strcmp(text_of(shard, "name"), name) != 0)
+        const json_t *shard = json_array_get(shards, i), *members = figure_list(shard, .shard_row->members);
+        if (strcmp(or_dash(figure_text(shard, .name)), name) != 0)
             continue;
         for (size_t j = 0; j < json_array_size(members); j++)
             if (json_integer_value(json_array_get(members, j)) == strtoll(node, NULL, 10))
@@ -185,9 +190,9 @@ static bool change_once(struct wish *wish, const char *const *words)
 
 static void print_split(const json_t *split)
 {
-    prefix_plan_print(stdout, figure_at(split, "prefixes"), true);
-    large_slots_print(stdout, figure_at(split, "large_slots"));
-    print_steps(figure_at(split, "steps"));
+    prefix_plan_print(stdout, figure_at(split, .prefixes), true);
+    large_slots_print(stdout, figure_at(split, .large_slots));
+    print_steps(figure_at(split, .steps));
 }
 
 /* A first split that is sure to stop halfway is better not begun. */
@@ -235,9 +240,9 @@ static bool split(struct wish *wish, const char *name)
 
 static void print_size(const json_t *size)
 {
-    printf("The keys with the prefix %s take %s of the %s of data; keys: %lld\n", figure_text(size, "prefix"),
-           amount_of_bytes(figure(size, "bytes")).text, amount_of_bytes(figure(size, "all_bytes")).text,
-           figure_integer(size, "keys"));
+    printf("The keys with the prefix %s take %s of the %s of data; keys: %lld\n", figure_text(size, .prefix),
+           amount_of_bytes(figure(size, .bytes)).text, amount_of_bytes(figure(size, .all_bytes)).text,
+           figure_integer(size, .keys));
     puts("This was a dry run: nothing was changed.");
 }
 

@@ -40,8 +40,8 @@ static void tell_if_stale(const struct shard_client *client, struct cluster_link
     json_t *status;
     if (cluster_status(link, &status) != CLUSTER_OK)
         return;
-    const json_t *first = figure_find(figure_at(status, "groups"), "group", 0);
-    if (first != NULL && figure_id(first, "leader") == 0)
+    const json_t *first = figure_find(figure_list(status, .groups), .group, 0);
+    if (first != NULL && figure_id(first, .leader) == 0)
         fprintf(stderr,
                 "lockstep %s: this may be out of date: %s knows no leader of the group default, so the cluster may "
                 "have no quorum. `lockstep status` asks each node.\n",
@@ -128,9 +128,9 @@ static void find_others(struct shard_client *client)
 {
     json_t *reply = shard_ask(client, (const char *const[]){"MEMBER.LIST", NULL});
     json_t *list = json_is_string(reply) ? json_loads(json_string_value(reply), JSON_DECODE_INT_AS_REAL, NULL) : NULL;
-    const json_t *nodes = json_object_get(list, "nodes");
+    const json_t *nodes = figure_at(list, .nodes);
     for (size_t i = 0, size = 0; i < json_array_size(nodes); i++) {
-        const char *address = json_string_value(json_object_get(json_array_get(nodes, i), "client_address"));
+        const char *address = json_string_value(figure_at(json_array_get(nodes, i), .client_address));
         if (address != NULL && size + strlen(address) + 1 < sizeof client->others)
             size += (size_t)sprintf(client->others + size, "%s ", address);
     }
@@ -140,7 +140,7 @@ static void find_others(struct shard_client *client)
 
 static size_t print_failures(struct shard_client *client, const json_t *status)
 {
-    const json_t *list = json_object_get(status, "failures");
+    const json_t *list = figure_list(status, .shard_status->failures);
     for (size_t i = 0; i < json_array_size(list); i++) {
         const char *text = json_string_value(json_array_get(list, i));
         fprintf(stderr, "lockstep %s: %s\n", client->command, text);
@@ -151,7 +151,7 @@ static size_t print_failures(struct shard_client *client, const json_t *status)
 
 static void print_obstacles(const struct shard_client *client, const json_t *status)
 {
-    const json_t *list = json_object_get(status, "obstacles");
+    const json_t *list = figure_at(status, .obstacles);
     for (size_t i = 0; i < json_array_size(list); i++) {
         const char *text = json_string_value(json_array_get(list, i));
         if (text != NULL && !(client->changes_voters && strstr(text, "default: ") == text))
@@ -164,8 +164,8 @@ static void print_spread(FILE *out, const json_t *nodes)
 {
     long long least = LLONG_MAX, most = 0, to_drain = 0;
     FOR_EACH (node, nodes) {
-        long long shards = figure_integer(node, "shards");
-        if (figure_integer(node, "draining") != 0 || figure_integer(node, "replica") != 0) {
+        long long shards = figure_integer(node, .shard_status->shards);
+        if (figure_integer(node, .draining) != 0 || figure_holds(node, .replica)) {
             to_drain += shards;
             continue;
         }
@@ -180,10 +180,11 @@ static void print_spread(FILE *out, const json_t *nodes)
 
 static void print_progress(FILE *out, const json_t *status, int64_t passed_ns)
 {
-    const json_t *running = json_object_get(status, "running");
-    const json_t *first = json_array_get(json_array_size(running) > 0 ? running : json_object_get(status, "next"), 0);
-    fprintf(out, "%4lld s  steps pending: %lld", (long long)(passed_ns / NS_PER_S), figure_integer(status, "pending"));
-    print_spread(out, json_object_get(status, "nodes"));
+    const json_t *running = figure_at(status, .running);
+    const json_t *first =
+        json_array_get(json_array_size(running) > 0 ? running : figure_list(status, .shard_status->next), 0);
+    fprintf(out, "%4lld s  steps pending: %lld", (long long)(passed_ns / NS_PER_S), figure_integer(status, .pending));
+    print_spread(out, figure_at(status, .nodes));
     fprintf(out, "%s%s\n", json_is_string(first) ? "; " : "", json_is_string(first) ? json_string_value(first) : "");
     fflush(out);
 }
@@ -196,7 +197,7 @@ bool shard_await(struct shard_client *client)
     for (int calm = 0; (status = shard_ask(client, (const char *const[]){"SHARD.STATUS", NULL})) != NULL;
          usleep(LOOK_US)) {
         int64_t now_ns = clock_monotone_ns();
-        calm = figure_integer(status, "pending") == 0 ? calm + 1 : 0;
+        calm = figure_integer(status, .pending) == 0 ? calm + 1 : 0;
         if (calm == 0 && now_ns >= tell_ns) {
             print_progress(client->quiet ? stderr : stdout, status, now_ns - begun_ns);
             tell_ns = now_ns + TELL_MS * NS_PER_MS;
@@ -221,7 +222,7 @@ bool shard_await(struct shard_client *client)
 bool shard_is_drained(const struct shard_client *client, uint32_t node)
 {
     json_t *status = shard_ask(client, (const char *const[]){"SHARD.STATUS", NULL});
-    long long left = figure_integer(figure_find(figure_at(status, "nodes"), "node", node), "shards");
+    long long left = figure_integer(figure_find(figure_list(status, .nodes), .node, node), .shard_status->shards);
     if (left > 0)
         fprintf(stderr,
                 "lockstep %s: node %u still has shards: %lld. They move as soon as another node can take them, unless "

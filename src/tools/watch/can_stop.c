@@ -22,23 +22,23 @@ struct question {
 
 static const char *unfitness(const struct question *question, const json_t *group, uint32_t id)
 {
-    const json_t *node = figure_find(question->nodes, "node", id), *own = group_at(node, group);
-    const json_t *before = figure_find(question->groups_before, "group", figure_id(group, "group"));
+    const json_t *node = figure_find(question->nodes, .node, id), *own = group_at(node, group);
+    const json_t *before = figure_find(question->groups_before, .group, figure_id(group, .group));
     if (member_defect(node, group) != NULL)
         return member_defect(node, group);
-    if (group_quorum(group) == 0 && !figure_holds(own, "ordered"))
+    if (group_quorum(group) == 0 && !figure_holds(own, .ordered))
         return NULL;
-    if (figure_id(own, "leader") == 0)
+    if (figure_id(own, .leader) == 0)
         return "knows no leader";
-    if (member_awaits_view(own) && figure_id(own, "leader") != question->node) /* else the stop ends this view anyway */
+    if (member_awaits_view(own) && figure_id(own, .leader) != question->node) /* else the stop ends this view anyway */
         return "votes only from the next view on (see `lockstep doctor`)";
-    if (question->wary && strcmp(figure_text(own, "role"), "changing view") == 0 &&
-        figure_id(own, "leader") != question->node)
+    if (question->wary && strcmp(figure_text(own, .role), "changing view") == 0 &&
+        figure_id(own, .leader) != question->node)
         return "is changing view";
-    if (figure_holds(own, "adopting") || figure(own, "instance") < figure(group, "instance") ||
-        figure(own, "applied") < figure(before, "commit"))
+    if (figure_holds(own, .adopting) || figure(own, .instance) < figure(group, .instance) ||
+        figure(own, .applied) < figure(before, .commit))
         return "has not caught up";
-    return figure_at(own, "read_failure") != NULL ? "cannot serve a read" : NULL;
+    return figure_at(own, .read_failure) != NULL ? "cannot serve a read" : NULL;
 }
 
 /* Writes why the other members in `ids` are no quorum; false if they are one. */
@@ -69,14 +69,14 @@ static bool others_fail(const struct question *question, const json_t *group, co
 /* A group without quorums may need every member, so at least it must lose no second one. */
 static uint32_t members_needed(const json_t *group)
 {
-    uint32_t quorum = group_quorum(group), members = figure_id(group, "members");
+    uint32_t quorum = group_quorum(group), members = figure_id(group, .members);
     return quorum != 0 ? quorum : members > 1 ? members - 1 : 1;
 }
 
 static bool has_learning_member(const json_t *nodes, const json_t *group)
 {
-    FOR_EACH (id, figure_at(group, "member_ids"))
-        if (strcmp(figure_text(group_at(figure_find(nodes, "node", id_in(id)), group), "role"), "learner") == 0)
+    FOR_EACH (id, figure_list(group, .member_ids))
+        if (strcmp(figure_text(group_at(figure_find(nodes, .node, id_in(id)), group), .role), "learner") == 0)
             return true;
     return false;
 }
@@ -85,13 +85,13 @@ static bool has_learning_member(const json_t *nodes, const json_t *group)
  * them. A former member cannot be told from other nodes that hold a copy. */
 static bool may_be_handing_on(const struct question *question, const json_t *group)
 {
-    return group_at(figure_find(question->nodes, "node", question->node), group) != NULL &&
+    return group_at(figure_find(question->nodes, .node, question->node), group) != NULL &&
            has_learning_member(question->nodes, group);
 }
 
 static bool objects(const struct question *question, const json_t *group, struct phrase *out)
 {
-    const json_t *members = figure_at(group, "member_ids"), *planned = figure_at(group, "planned_ids");
+    const json_t *members = figure_at(group, .member_ids), *planned = figure_at(group, .planned_ids);
     if (!ids_have(members, question->node) && !ids_have(planned, question->node) && !may_be_handing_on(question, group))
         return false;
     if (json_array_size(planned) > 0) {
@@ -120,8 +120,8 @@ static void judge_groups(const struct question *question, json_t *reasons)
 /* Such a node may be needed by groups that no other node hosts. */
 static bool runs_unexamined(const json_t *nodes, const json_t *node)
 {
-    FOR_EACH (other, survey_answered(node) || figure_holds(node, "gateway") ? NULL : nodes)
-        if (survey_answered(other) && node_hears(other, figure_id(node, "node")))
+    FOR_EACH (other, survey_answered(node) || figure_holds(node, .gateway) ? NULL : nodes)
+        if (survey_answered(other) && node_hears(other, figure_id(node, .node)))
             return true;
     return false;
 }
@@ -129,15 +129,15 @@ static bool runs_unexamined(const json_t *nodes, const json_t *node)
 static json_t *judge(const struct question *question)
 {
     json_t *reasons = json_array();
-    const json_t *node = figure_find(question->nodes, "node", question->node);
+    const json_t *node = figure_find(question->nodes, .node, question->node);
     FOR_EACH (other, question->nodes)
-        if (figure_at(other, "foreign") != NULL)
-            json_array_append(reasons, figure_at(other, "silent"));
+        if (figure_at(other, .foreign) != NULL)
+            json_array_append(reasons, figure_at(other, .silent));
     if (node == NULL)
         json_array_append_new(reasons, json_sprintf("the cluster has no node %u", question->node));
     else if (runs_unexamined(question->nodes, node))
         json_array_append_new(
-            reasons, json_sprintf("it is running, but its groups are not known: %s", figure_text(node, "silent")));
+            reasons, json_sprintf("it is running, but its groups are not known: %s", figure_text(node, .silent)));
     else
         judge_groups(question, reasons);
     return reasons;

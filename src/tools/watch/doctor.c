@@ -15,12 +15,12 @@ struct wish {
 
 static void print_remedy(const json_t *remedy)
 {
-    printf("    %s:\n", figure_text(remedy, "when"));
-    FOR_EACH (step, figure_at(remedy, "steps")) {
+    printf("    %s:\n", figure_text(remedy, .when));
+    FOR_EACH (step, figure_list(remedy, .steps)) {
         fputs("      $ ", stdout);
-        terminal_styled(stdout, "1", figure_text(step, "command"));
-        if (figure_holds(step, "node"))
-            printf("    # on node %u", figure_id(step, "node"));
+        terminal_styled(stdout, "1", figure_text(step, .command));
+        if (figure_holds(step, .node))
+            printf("    # on node %u", figure_id(step, .node));
         putchar('\n');
     }
 }
@@ -31,11 +31,11 @@ static void print_advice(const json_t *findings)
     const char *name;
     FOR_EACH (finding, findings) {
         terminal_finding(stdout, finding);
-        printf("    %s\n", figure_text(finding, "advice"));
-        FOR_EACH (remedy, figure_at(finding, "remedies"))
+        printf("    %s\n", figure_text(finding, .advice));
+        FOR_EACH (remedy, figure_list(finding, .remedies))
             print_remedy(remedy);
         putchar('\n');
-        json_object_update(variables, figure_at(finding, "variables"));
+        json_object_update(variables, figure_at(finding, .variables));
     }
     json_object_foreach (variables, name, meaning)
         printf("$%s is %s.\n", name, json_string_value(meaning));
@@ -50,8 +50,8 @@ static void print_summary(const json_t *nodes, const json_t *findings)
     size_t examined = 0, count = findings_count_faults(findings);
     FOR_EACH (node, nodes) {
         examined += survey_answered(node);
-        if (survey_answered(node) && !figure_holds(node, "reads_tried"))
-            printf("no reads were tried at node %u: the user lacks +lockstep|probe\n", figure_id(node, "node"));
+        if (survey_answered(node) && !figure_holds(node, .reads_tried))
+            printf("no reads were tried at node %u: the user lacks +lockstep|probe\n", figure_id(node, .node));
     }
     clock_summary_print(stdout, nodes);
     printf("examined groups, disks, network, clocks and settings of %zu of %zu nodes: ", examined,
@@ -88,7 +88,7 @@ static int doctor(int argc, char **argv)
         if (last)
             print_findings(nodes, findings, wish.target.json);
         else if (count != told)
-            fprintf(stderr, "lockstep doctor: waiting: %s\n", figure_text(json_array_get(findings, 0), "what"));
+            fprintf(stderr, "lockstep doctor: waiting: %s\n", figure_text(json_array_get(findings, 0), .what));
         told = count;
         json_decref(findings);
         json_decref(nodes);

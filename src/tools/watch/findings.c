@@ -33,7 +33,7 @@ size_t findings_count_faults(const json_t *findings)
 {
     size_t count = 0;
     FOR_EACH (finding, findings)
-        count += strcmp(figure_text(finding, "severity"), "hint") != 0;
+        count += strcmp(figure_text(finding, .severity), "hint") != 0;
     return count;
 }
 
@@ -56,9 +56,9 @@ json_t *finding_add(const struct exam *exam, enum finding finding, uint32_t node
 static bool differs_from_most(const json_t *node)
 {
     uint32_t peers = 0, differing = 0;
-    FOR_EACH (peer, figure_at(node, "peers")) {
-        peers += figure_holds(peer, "connected") && !figure_holds(peer, "gateway");
-        differing += fabs(figure(peer, "clock_error_ms")) > 0;
+    FOR_EACH (peer, figure_list(node, .peers)) {
+        peers += figure_holds(peer, .connected) && !figure_holds(peer, .gateway);
+        differing += fabs(figure(peer, .clock_error_ms)) > 0;
     }
     return 2 * differing > peers;
 }
@@ -66,15 +66,15 @@ static bool differs_from_most(const json_t *node)
 static void look_at_clock(const struct exam *exam, const json_t *node, uint32_t id)
 {
     /* A gateway has no majority to compare its clock with. One of level 6 may report the time since 1970. */
-    double error_ms = figure_holds(node, "gateway") ? 0 : figure(node, "clock_error_ms");
-    double drift_ppm = figure(node, "clock.drift_ppb") / 1000;
+    double error_ms = figure_holds(node, .gateway) ? 0 : figure(node, .clock_error_ms);
+    double drift_ppm = figure(node, .clock.drift_ppb) / 1000;
     struct phrase what = {"differs from most others by over a second, and no majority agrees"};
     if (fabs(error_ms) > 0)
         what = phrase_of("is %s %s the others'", amount_of_us(fabs(error_ms) * 1000).text,
                          error_ms > 0 ? "ahead of" : "behind");
-    else if (fabs(drift_ppm) - figure(node, "clock.drift_error_ppb") / 1000 > DRIFT_PPM_MAX)
+    else if (fabs(drift_ppm) - figure(node, .clock.drift_error_ppb) / 1000 > DRIFT_PPM_MAX)
         what = phrase_of("runs %.0f ppm %s than the others', and is within %s of them", fabs(drift_ppm),
-                         drift_ppm > 0 ? "faster" : "slower", amount_of_us(figure(node, "clock.bound_us")).text);
+                         drift_ppm > 0 ? "faster" : "slower", amount_of_us(figure(node, .clock.bound_us)).text);
     else if (!differs_from_most(node))
         return;
     struct advice advice = {exam, finding_add(exam, FINDING_WRONG_CLOCK, id,
@@ -92,11 +92,11 @@ static void look_at_agreed_time(const struct exam *exam)
     const json_t *witness = NULL, *furthest = NULL;
     double ahead_ms = TIME_AHEAD_MS_MAX;
     FOR_EACH (node, exam->nodes) {
-        if (figure_holds(node, "gateway") || fabs(figure(node, "clock_error_ms")) > 0 || differs_from_most(node))
+        if (figure_holds(node, .gateway) || fabs(figure(node, .clock_error_ms)) > 0 || differs_from_most(node))
             continue;
-        FOR_EACH (group, figure_at(node, "groups"))
-            if (figure(group, "time_ahead_ms") > ahead_ms) {
-                ahead_ms = figure(group, "time_ahead_ms");
+        FOR_EACH (group, figure_list(node, .groups))
+            if (figure(group, .time_ahead_ms) > ahead_ms) {
+                ahead_ms = figure(group, .time_ahead_ms);
                 witness = node;
                 furthest = group;
             }
@@ -104,36 +104,37 @@ static void look_at_agreed_time(const struct exam *exam)
     if (witness == NULL)
         return;
     (void)finding_add(
-        exam, FINDING_WRONG_CLOCK, figure_id(witness, "node"),
+        exam, FINDING_WRONG_CLOCK, figure_id(witness, .node),
         "the agreed time of group %s is %s ahead of node %u's clock, so it runs slower, and times to "
         "live (EXPIRE) last a ninth too long\n"
         "If the clocks are behind, set them. Otherwise they were ahead earlier. The agreed time never "
         "goes back, and needs ten times that long to lose its lead. Deadlines that are given as a time of "
         "day (EXPIREAT) follow the clocks, once the cluster has level 12.",
-        figure_text(furthest, "name"), amount_of_us(ahead_ms * 1000).text, figure_id(witness, "node"));
+        figure_text(furthest, .name), amount_of_us(ahead_ms * 1000).text, figure_id(witness, .node));
 }
 
 static void remedy_renew(struct advice advice, const json_t *node)
 {
-    uint32_t id = figure_id(node, "node");
-    struct phrase name = phrase_of("%s-%u", figure_holds(node, "gateway") ? "gateway" : "node", id);
-    static const char *const files[][2] = {{"key", "settings.tls_key_file"}, {"crt", "settings.tls_cert_file"}};
-    if (figure_at(node, files[0][1]) == NULL)
+    uint32_t id = figure_id(node, .node);
+    struct phrase name = phrase_of("%s-%u", figure_holds(node, .gateway) ? "gateway" : "node", id);
+    const char *const files[][2] = {{"key", figure_text(node, .settings.tls_key_file)},
+                                    {"crt", figure_text(node, .settings.tls_cert_file)}};
+    if (files[0][1][0] == '\0')
         return;
     remedy_begin(advice, "If `lockstep certificates` made the certificate");
     remedy_step(advice, id, "lockstep certificates --dir \"$CA_DIRECTORY\" --renew %s", name.text);
     for (size_t i = 0; i < 2; i++) {
         struct phrase source = phrase_of("\"$CA_DIRECTORY\"/%s.%s", name.text, files[i][0]);
-        struct phrase target = shell_word(figure_text(node, files[i][1]));
+        struct phrase target = shell_word(files[i][1]);
         remedy_step(advice, id, "cmp -s %s %s || cp %s %s", source.text, target.text, source.text, target.text);
     }
-    remedy_step(advice, id, "kill -HUP %.0f", figure(node, "pid"));
+    remedy_step(advice, id, "kill -HUP %.0f", figure(node, .pid));
 }
 
 static void look_at_certificate(const struct exam *exam, const json_t *node, uint32_t id)
 {
-    double left_s = figure(node, "info.tls_certificate_expires_in_seconds");
-    const char *error = figure_text(node, "tls.reload_error");
+    double left_s = figure(node, .info.tls_certificate_expires_in_seconds);
+    const char *error = figure_text(node, .tls.reload_error);
     json_t *finding;
     if (error[0] != '\0')
         finding = finding_add(exam, FINDING_RELOAD_FAILED, id,
@@ -153,21 +154,21 @@ static void look_at_certificate(const struct exam *exam, const json_t *node, uin
 
 static void look_at_answers(const struct exam *exam, const json_t *gateway)
 {
-    FOR_EACH (peer, figure_at(gateway, "peers")) {
-        uint32_t id = figure_id(peer, "node");
-        if (!figure_holds(peer, "wrong_answers"))
+    FOR_EACH (peer, figure_list(gateway, .peers)) {
+        uint32_t id = figure_id(peer, .node);
+        if (!figure_holds(peer, .wrong_answers))
             continue;
         json_t *finding = finding_add(exam, FINDING_WRONG_ANSWERS, id,
                                       "node %u gave gateway %u %.0f answers that the others contradicted\n"
                                       "Take that machine for broken or taken over, and replace it.",
-                                      id, figure_id(gateway, "node"), figure(peer, "wrong_answers"));
+                                      id, figure_id(gateway, .node), figure(peer, .wrong_answers));
         remedy_replace((struct advice){exam, finding}, id, "To take the node out of service");
     }
 }
 
 static void look_at_promotion(const struct exam *exam, const json_t *node, uint32_t id)
 {
-    if (!figure_holds(node, "superseded"))
+    if (!figure_holds(node, .superseded))
         return;
     struct advice advice = {exam, finding_add(exam, FINDING_SUPERSEDED, id,
                                               "node %u refuses all reads and writes, because a standby site was "
@@ -181,8 +182,8 @@ static void look_at_promotion(const struct exam *exam, const json_t *node, uint3
 static void look_at_rest(const struct exam *exam)
 {
     FOR_EACH (node, exam->nodes) {
-        look_at_clock(exam, node, figure_id(node, "node"));
-        look_at_certificate(exam, node, figure_id(node, "node"));
+        look_at_clock(exam, node, figure_id(node, .node));
+        look_at_certificate(exam, node, figure_id(node, .node));
         look_at_answers(exam, node);
     }
     look_at_agreed_time(exam);
@@ -206,12 +207,12 @@ json_t *findings_of(const json_t *nodes)
     json_t *groups = groups_of(nodes), *sorted = json_array();
     const struct exam exam = {nodes, groups, json_array(), json_object()};
     FOR_EACH (node, nodes)
-        look_at_promotion(&exam, node, figure_id(node, "node"));
+        look_at_promotion(&exam, node, figure_id(node, .node));
     if (json_array_size(exam.found) == 0) /* a superseded cluster is not to be mended */
         look_at_rest(&exam);
     for (size_t i = 0; i < FINDING_COUNT; i++)
         FOR_EACH (finding, exam.found)
-            if (strcmp(figure_text(finding, "name"), declared[i].name) == 0)
+            if (strcmp(figure_text(finding, .name), declared[i].name) == 0)
                 json_array_append(sorted, finding);
     json_decref(exam.needing);
     json_decref(exam.found);

@@ -6,18 +6,18 @@
 #include "tools/watch/tally.h"
 
 /* Returns the ids of the nodes for which that figure holds. */
-static json_t *nodes_with(const json_t *nodes, const char *path)
+static json_t *nodes_with(const json_t *nodes, struct figure figure)
 {
     json_t *ids = json_array();
     FOR_EACH (node, nodes)
-        if (figure_holds(node, path))
-            json_array_append(ids, figure_at(node, "node"));
+        if (figure_number_of(figure_in(node, figure)) > 0)
+            json_array_append(ids, figure_at(node, .node));
     return ids;
 }
 
 static const json_t *exposed_node(const struct exam *exam, const json_t *id)
 {
-    return figure_find(exam->nodes, "node", id_in(id));
+    return figure_find(exam->nodes, .node, id_in(id));
 }
 
 /* A password for "default" would also shut out the clients of etcd that have only a certificate. */
@@ -37,8 +37,8 @@ static void advise_on_etcd(struct advice advice, const json_t *ids)
     FOR_EACH (id, ids) {
         const json_t *node = exposed_node(advice.exam, id);
         step_restart(advice, node,
-                     figure_at(node, "tls") != NULL ? SETTINGS("etcd-port", "0", "tls-auth-clients", "yes")
-                                                    : SETTINGS("etcd-port", "0"));
+                     figure_at(node, .tls) != NULL ? SETTINGS("etcd-port", "0", "tls-auth-clients", "yes")
+                                                   : SETTINGS("etcd-port", "0"));
         step_lockstep(advice, "status --wait 10m");
     }
 }
@@ -48,7 +48,7 @@ static void advise_on_peers(struct advice advice, const json_t *ids)
     (void)ids;
     remedy_begin(advice, "When every node has a node certificate, its key and the CA among its TLS settings");
     FOR_EACH (node, advice.exam->nodes)
-        if (strcmp(figure_text(node, "settings.tls_cluster"), "no") == 0)
+        if (strcmp(figure_text(node, .settings.tls_cluster), "no") == 0)
             step_set(advice, node, "tls-cluster", "optional");
     FOR_EACH (node, advice.exam->nodes)
         step_set(advice, node, "tls-cluster", "yes");
@@ -56,21 +56,22 @@ static void advise_on_peers(struct advice advice, const json_t *ids)
 
 /* The Redis port comes last, because its remedy takes away the rights that the others need. */
 static const struct {
-    const char *figure, *port, *harm, *mend;
+    struct figure figure;
+    const char *port, *harm, *mend;
     void (*advise)(struct advice advice, const json_t *ids);
 } doors[] = {
-    {"exposure.etcd_port", "an etcd port", "read etcd's keys",
+    {FIGURE_ENTRY(.exposure.etcd_port), "an etcd port", "read etcd's keys",
      "Close that port, or make it demand a certificate or a login too.", advise_on_etcd},
-    {"exposure.peer_port", "the peer port", "act as a node, and read all of etcd's keys",
+    {FIGURE_ENTRY(.exposure.peer_port), "the peer port", "act as a node, and read all of etcd's keys",
      "Let the nodes demand certificates of each other, with tls-cluster yes.", advise_on_peers},
-    {"exposure.redis_port", "the Redis port", "save a backup with all of etcd's keys",
+    {FIGURE_ENTRY(.exposure.redis_port), "the Redis port", "save a backup with all of etcd's keys",
      "Take that right from the user default, or serve Redis only by TLS with client certificates (port 0, tls-port).",
      advise_on_redis},
 };
 
 void findings_of_exposure(const struct exam *exam)
 {
-    json_t *guarding = nodes_with(exam->nodes, "exposure.guards_etcd");
+    json_t *guarding = nodes_with(exam->nodes, FIGURE(.exposure.guards_etcd));
     for (size_t i = 0; json_array_size(guarding) > 0 && i < sizeof doors / sizeof *doors; i++) {
         json_t *open = nodes_with(exam->nodes, doors[i].figure);
         if (json_array_size(open) > 0) {

@@ -11,7 +11,7 @@ enum { DROPS_MAX = 20, ELECTION_LONG_US = 10000000 };
 
 static bool lists_as_shard(const json_t *node, const json_t *group)
 {
-    return figure_find(figure_at(node, "shards"), "group", figure_id(group, "group")) != NULL;
+    return figure_find(figure_list(node, .shards), .group, figure_id(group, .group)) != NULL;
 }
 
 bool group_is_shard(const json_t *nodes, const json_t *group)
@@ -26,8 +26,8 @@ bool group_is_shard(const json_t *nodes, const json_t *group)
 static bool is_being_repaired(const json_t *nodes, const json_t *group)
 {
     FOR_EACH (node, nodes) {
-        const json_t *shard = figure_find(figure_at(node, "shards"), "group", figure_id(group, "group"));
-        if (strcmp(figure_text(shard, "state"), "repairing") == 0 && !node_is_cut_off(nodes, node))
+        const json_t *shard = figure_find(figure_list(node, .shards), .group, figure_id(group, .group));
+        if (strcmp(figure_text(shard, .state), "repairing") == 0 && !node_is_cut_off(nodes, node))
             return true;
     }
     return false;
@@ -44,10 +44,10 @@ static bool answered_before_split(const json_t *nodes, const json_t *node, const
  * presumed to work, even if it could not be examined. */
 static const char *absence(const json_t *nodes, const json_t *group, uint32_t id)
 {
-    const json_t *node = figure_find(nodes, "node", id);
+    const json_t *node = figure_find(nodes, .node, id);
     if (answered_before_split(nodes, node, group))
         return NULL;
-    if (survey_answered(node) || figure_at(node, "foreign") != NULL)
+    if (survey_answered(node) || figure_at(node, .foreign) != NULL)
         return node_is_cut_off(nodes, node) ? "is cut off" : member_defect(node, group);
     FOR_EACH (other, nodes)
         if (survey_answered(other) && node_hears(other, id))
@@ -64,14 +64,14 @@ static bool lacks_quorum(const json_t *nodes, const json_t *group, struct phrase
     }
     json_t *present = json_array();
     bool all_examined = true;
-    FOR_EACH (id, figure_at(group, "member_ids")) {
+    FOR_EACH (id, figure_list(group, .member_ids)) {
         const char *reason = absence(nodes, group, id_in(id));
         if (reason != NULL) {
             phrase_add(why, "%snode %u %s", why->text[0] != '\0' ? ", " : "", id_in(id), reason);
             continue;
         }
         json_array_append(present, id);
-        all_examined = all_examined && survey_answered(figure_find(nodes, "node", id_in(id)));
+        all_examined = all_examined && survey_answered(figure_find(nodes, .node, id_in(id)));
     }
     uint32_t quorum = group_quorum(group);
     bool lacks = json_array_size(present) < quorum;
@@ -101,9 +101,9 @@ static const json_t *first_member(const json_t *nodes, const json_t *group)
 static json_t *possibly_lost(const json_t *nodes, const json_t *group)
 {
     json_t *ids = json_array();
-    FOR_EACH (id, figure_at(group, "member_ids")) {
-        const json_t *node = figure_find(nodes, "node", id_in(id));
-        bool has_data = figure_holds(group_at(node, group), "voter") || member_is_suspended(node, group);
+    FOR_EACH (id, figure_list(group, .member_ids)) {
+        const json_t *node = figure_find(nodes, .node, id_in(id));
+        bool has_data = figure_holds(group_at(node, group), .voter) || member_is_suspended(node, group);
         if (node_is_down(nodes, id_in(id)) || (survey_answered(node) && !has_data))
             json_array_append(ids, id);
     }
@@ -113,7 +113,7 @@ static json_t *possibly_lost(const json_t *nodes, const json_t *group)
 static bool may_be_beyond_repair(const json_t *nodes, const json_t *group)
 {
     json_t *lost = possibly_lost(nodes, group);
-    bool fatal = json_array_size(lost) + group_quorum(group) > json_array_size(figure_at(group, "member_ids"));
+    bool fatal = json_array_size(lost) + group_quorum(group) > json_array_size(figure_list(group, .member_ids));
     json_decref(lost);
     return fatal;
 }
@@ -131,7 +131,7 @@ static void remedy_drop(struct advice advice, const json_t *groups, const char *
     for (size_t i = 0; i < json_array_size(doomed) && i < DROPS_MAX; i++) {
         const json_t *group = json_array_get(doomed, i);
         step_redis(advice, first_member(nodes, group),
-                   phrase_of("GROUP.DROP %s", shell_word(figure_text(group, "name")).text).text);
+                   phrase_of("GROUP.DROP %s", shell_word(figure_text(group, .name)).text).text);
     }
     json_decref(doomed);
 }
@@ -151,7 +151,7 @@ static bool remedy_repair(struct advice advice, const json_t *groups, const char
         remedy_begin(advice, "%s, see what a repair of %s would lose. The command then says how to accept that", when,
                      tally_groups(doomed).text);
     for (size_t i = 0; i < json_array_size(doomed) && i < DROPS_MAX; i++) {
-        const char *name = figure_text(json_array_get(doomed, i), "name");
+        const char *name = figure_text(json_array_get(doomed, i), .name);
         step_lockstep(advice, phrase_of("shard repair %s", shell_word(name).text).text);
     }
     json_decref(doomed);
@@ -161,7 +161,7 @@ static bool remedy_repair(struct advice advice, const json_t *groups, const char
 static void advise_on_loss(struct advice advice, const json_t *groups)
 {
     const json_t *nodes = advice.exam->nodes, *group = json_array_get(groups, 0);
-    const json_t *first = figure_find(advice.exam->groups, "group", 0);
+    const json_t *first = figure_find(advice.exam->groups, .group, 0);
     json_t *lost = possibly_lost(nodes, group);
     struct phrase when = phrase_of("If the data of %s is lost for good", tally_nodes(lost).text);
     bool has_default = first != NULL && group_has_quorum(nodes, first);
@@ -171,7 +171,7 @@ static void advise_on_loss(struct advice advice, const json_t *groups)
         remedy_start_down(advice, lost);
     bool are_repaired = has_default && remedy_repair(advice, groups, when.text);
     if (!are_repaired && may_be_beyond_repair(nodes, group) &&
-        json_array_size(lost) < json_array_size(figure_at(group, "member_ids")))
+        json_array_size(lost) < json_array_size(figure_list(group, .member_ids)))
         remedy_recover(advice, lost, when.text);
     if (has_default)
         remedy_drop(advice, groups, when.text);
@@ -182,19 +182,18 @@ static void advise_on_loss(struct advice advice, const json_t *groups)
 static json_t *with_silent_shards(const struct exam *exam)
 {
     json_t *groups = json_copy((json_t *)exam->groups), *shards = shard_rows_of(exam->nodes);
-    const char *protocol = figure_text(figure_find(exam->groups, "group", 0), "protocol");
+    const char *protocol = figure_text(figure_find(exam->groups, .group, 0), .protocol);
     FOR_EACH (shard, shards) {
-        json_t *members = figure_at(shard, "members");
+        json_t *members = figure_at(shard, .shard_row->members);
         bool silent = json_array_size(members) > 0;
         FOR_EACH (id, members) {
-            const json_t *node = figure_find(exam->nodes, "node", id_in(id));
+            const json_t *node = figure_find(exam->nodes, .node, id_in(id));
             silent &= node != NULL && !survey_answered(node);
         }
-        if (silent && figure_find(groups, "group", figure_id(shard, "group")) == NULL)
-            json_array_append_new(groups,
-                                  json_pack("{s:O, s:O, s:s, s:O, s:I}", "group", figure_at(shard, "group"), "name",
-                                            figure_at(shard, "name"), "protocol", protocol, "member_ids", members,
-                                            "members", (json_int_t)json_array_size(members)));
+        if (silent && figure_find(groups, .group, figure_id(shard, .group)) == NULL)
+            json_array_append_new(groups, json_pack("{s:O, s:O, s:s, s:O, s:I}", "group", figure_at(shard, .group),
+                                                    "name", figure_at(shard, .name), "protocol", protocol, "member_ids",
+                                                    members, "members", (json_int_t)json_array_size(members)));
     }
     json_decref(shards);
     return groups;
@@ -203,8 +202,8 @@ static json_t *with_silent_shards(const struct exam *exam)
 static const char *standby_hint(const struct exam *exam)
 {
     FOR_EACH (node, exam->nodes)
-        if (figure_holds(node, "replica") &&
-            (figure_text(node, "follows")[0] == '\0' || strcmp(figure_text(node, "follows"), "*") == 0))
+        if (figure_holds(node, .replica) &&
+            (figure_text(node, .follows)[0] == '\0' || strcmp(figure_text(node, .follows), "*") == 0))
             return " If the whole main site is lost, stop the replicas and run `lockstep recover --promote` on their "
                    "directories.";
     return "";
@@ -219,12 +218,12 @@ static void look_at_quorums(const struct exam *exam)
         struct phrase why = {""};
         if (!lacks_quorum(exam->nodes, group, &why))
             continue;
-        if (figure_id(group, "group") == 0)
+        if (figure_id(group, .group) == 0)
             of_default = why;
         tally_add(tally, of_default.text[0] != '\0' ? of_default.text : why.text, group);
     }
     TALLY_EACH (why, groups, tally) {
-        uint32_t id = figure_id(first_member(exam->nodes, json_array_get(groups, 0)), "node");
+        uint32_t id = figure_id(first_member(exam->nodes, json_array_get(groups, 0)), .node);
         bool can_repair = of_default.text[0] == '\0' && group_is_shard(exam->nodes, json_array_get(groups, 0));
         json_t *finding = finding_add(exam, FINDING_NO_QUORUM, id,
                                       "there is no quorum, and so no writes, in %s: %s\n"
@@ -241,11 +240,11 @@ static void look_at_quorums(const struct exam *exam)
 /* The nodes whose messages this one drops for lack of a valid proof, and those that drop its messages. */
 static json_t *at_odds_with(const json_t *nodes, uint32_t id)
 {
-    json_t *own = figure_at(figure_find(nodes, "node", id), "unproven_ids");
+    json_t *own = figure_at(figure_find(nodes, .node, id), .unproven_ids);
     json_t *ids = json_is_array(own) ? json_copy(own) : json_array();
     FOR_EACH (other, nodes)
-        if (ids_have(figure_at(other, "unproven_ids"), id) && !ids_have(ids, figure_id(other, "node")))
-            json_array_append(ids, figure_at(other, "node"));
+        if (ids_have(figure_list(other, .unproven_ids), id) && !ids_have(ids, figure_id(other, .node)))
+            json_array_append(ids, figure_at(other, .node));
     return ids;
 }
 
@@ -259,7 +258,7 @@ static size_t count_at_odds(const json_t *nodes, uint32_t id)
 
 static void remedy_keys(struct advice advice, uint32_t id)
 {
-    const json_t *node = figure_find(advice.exam->nodes, "node", id);
+    const json_t *node = figure_find(advice.exam->nodes, .node, id);
     if (!survey_answered(node))
         return;
     remedy_begin(advice, "When you have corrected the keys of node %u", id);
@@ -273,7 +272,7 @@ static void look_at_keys(const struct exam *exam, uint32_t id)
     FOR_EACH (other, ids) {
         size_t own = json_array_size(ids), theirs = count_at_odds(exam->nodes, id_in(other));
         if (own > theirs || (own == theirs && id < id_in(other)) ||
-            figure_find(exam->nodes, "node", id_in(other)) == NULL)
+            figure_find(exam->nodes, .node, id_in(other)) == NULL)
             json_array_append(others, other);
     }
     if (json_array_size(others) > 0) {
@@ -295,15 +294,15 @@ static void look_at_keys(const struct exam *exam, uint32_t id)
 /* Does another finding explain why this member cannot serve? */
 static bool is_explained(const struct exam *exam, const json_t *node, const json_t *own)
 {
-    const json_t *group = figure_find(exam->groups, "group", figure_id(own, "group"));
+    const json_t *group = figure_find(exam->groups, .group, figure_id(own, .group));
     if (group != NULL && !group_has_quorum(exam->nodes, group))
         return true;
-    if (node_is_cut_off(exam->nodes, node) || figure_holds(node, "leaves") ||
-        count_at_odds(exam->nodes, figure_id(node, "node")) > 0 ||
-        (!figure_holds(node, "gateway") && member_defect(node, own) != NULL))
+    if (node_is_cut_off(exam->nodes, node) || figure_holds(node, .leaves) ||
+        count_at_odds(exam->nodes, figure_id(node, .node)) > 0 ||
+        (!figure_holds(node, .gateway) && member_defect(node, own) != NULL))
         return true;
     FOR_EACH (other, exam->nodes) {
-        uint32_t leader = figure_id(group_at(other, own), "leader");
+        uint32_t leader = figure_id(group_at(other, own), .leader);
         if (leader != 0 && !node_hears(node, leader))
             return true;
     }
@@ -312,8 +311,8 @@ static bool is_explained(const struct exam *exam, const json_t *node, const json
 
 static void add_no_leader(const struct exam *exam, const json_t *node, const json_t *groups)
 {
-    uint32_t id = figure_id(node, "node");
-    double election_us = figure(node, "settings.election_timeout_us");
+    uint32_t id = figure_id(node, .node);
+    double election_us = figure(node, .settings.election_timeout_us);
     struct advice advice = {exam, finding_add(exam, FINDING_NO_LEADER, id,
                                               "node %u knows no leader of %s, although a quorum is up\n"
                                               "An election should be over after a few election timeouts (%s), so ask "
@@ -325,8 +324,8 @@ static void add_no_leader(const struct exam *exam, const json_t *node, const jso
 
 static void add_no_read(const struct exam *exam, const json_t *node, const json_t *groups)
 {
-    uint32_t id = figure_id(node, "node");
-    if (figure_holds(node, "info.loading")) {
+    uint32_t id = figure_id(node, .node);
+    if (figure_holds(node, .info.loading)) {
         (void)finding_add(exam, FINDING_NO_READ, id,
                           "node %u is replaying its log after a restart, and does not serve %s yet\n"
                           "Wait, as with `lockstep doctor --wait 10m`. Another restart would begin the replay again.",
@@ -338,7 +337,7 @@ static void add_no_read(const struct exam *exam, const json_t *node, const json_
                                               "The node may be catching up, or its disk or network is slow. Look at "
                                               "the other findings first, and ask again.",
                                               id, tally_groups(groups).text,
-                                              figure_text(json_array_get(groups, 0), "read_failure"))};
+                                              figure_text(json_array_get(groups, 0), .read_failure))};
     remedy_begin(advice, "If it lasts, restart the node, which renews its connections");
     step_restart(advice, node, NULL);
 }
@@ -347,16 +346,16 @@ static void add_no_read(const struct exam *exam, const json_t *node, const json_
  * a read had succeeded in the group, so that moment has only just begun. */
 static bool changes_leader(const json_t *node, const json_t *own)
 {
-    return figure_at(node, "shards") != NULL && figure_holds(node, "reads_tried") &&
-           figure_at(own, "read_failure") == NULL;
+    return figure_at(node, .shards) != NULL && figure_holds(node, .reads_tried) &&
+           figure_at(own, .read_failure) == NULL;
 }
 
 static void look_at_service(const struct exam *exam, const json_t *node)
 {
     json_t *leaderless = json_array(), *unread = json_array();
-    FOR_EACH (own, figure_at(node, "groups")) {
-        bool no_leader = figure_holds(own, "ordered") && figure_id(own, "leader") == 0 && !changes_leader(node, own);
-        if ((no_leader || figure_at(own, "read_failure") != NULL) && !is_explained(exam, node, own))
+    FOR_EACH (own, figure_list(node, .groups)) {
+        bool no_leader = figure_holds(own, .ordered) && figure_id(own, .leader) == 0 && !changes_leader(node, own);
+        if ((no_leader || figure_at(own, .read_failure) != NULL) && !is_explained(exam, node, own))
             json_array_append(no_leader ? leaderless : unread, own);
     }
     if (json_array_size(leaderless) > 0)
@@ -369,13 +368,13 @@ static void look_at_service(const struct exam *exam, const json_t *node)
 
 static void look_at_pause(const struct exam *exam, const json_t *node)
 {
-    uint32_t id = figure_id(node, "node");
-    if (!figure_holds(node, "writes_paused_ms"))
+    uint32_t id = figure_id(node, .node);
+    if (!figure_holds(node, .writes_paused_ms))
         return;
     struct advice advice = {exam, finding_add(exam, FINDING_PAUSED, id,
                                               "node %u holds back all writes for another %s, because of CLIENT PAUSE\n"
                                               "Wait, or end the pause.",
-                                              id, amount_of_us(figure(node, "writes_paused_ms") * 1000).text)};
+                                              id, amount_of_us(figure(node, .writes_paused_ms) * 1000).text)};
     remedy_begin(advice, "If the pause is no longer needed");
     step_redis(advice, node, "CLIENT UNPAUSE");
 }
@@ -383,27 +382,27 @@ static void look_at_pause(const struct exam *exam, const json_t *node)
 bool cluster_is_unformed(const json_t *nodes)
 {
     FOR_EACH (node, nodes)
-        if (!figure_holds(node, "gateway") && !node_is_empty(node))
+        if (!figure_holds(node, .gateway) && !node_is_empty(node))
             return false;
-    return strstr(figure_text(json_array_get(nodes, 0), "waits"), "start one of them with --init") != NULL;
+    return strstr(figure_text(json_array_get(nodes, 0), .waits), "start one of them with --init") != NULL;
 }
 
 void findings_of_groups(const struct exam *exam)
 {
     if (cluster_is_unformed(exam->nodes)) {
         const json_t *first = json_array_get(exam->nodes, 0);
-        struct advice advice = {exam, finding_add(exam, FINDING_NOT_FORMED, figure_id(first, "node"),
+        struct advice advice = {exam, finding_add(exam, FINDING_NOT_FORMED, figure_id(first, .node),
                                                   "all nodes have empty data directories, and none has --init\n"
                                                   "If they should have data, check --data and the mounts, or restore a "
                                                   "backup.")};
         remedy_begin(advice, "If this is a new cluster");
         step_stop(advice, first);
-        step_start(advice, figure_id(first, "node"), SETTINGS("init", "yes"));
+        step_start(advice, figure_id(first, .node), SETTINGS("init", "yes"));
         return;
     }
     look_at_quorums(exam);
     FOR_EACH (node, exam->nodes) {
-        look_at_keys(exam, figure_id(node, "node"));
+        look_at_keys(exam, figure_id(node, .node));
         look_at_service(exam, node);
         look_at_pause(exam, node);
     }

@@ -17,7 +17,7 @@ enum { MASKING_MEMBERS = 3 }; /* the fewest that tolerate a failure */
 
 static const json_t *default_members(const struct exam *exam)
 {
-    return figure_at(figure_find(exam->groups, "group", 0), "member_ids");
+    return figure_at(figure_find(exam->groups, .group, 0), .member_ids);
 }
 
 static void step_set_aside(struct advice advice, uint32_t id, const char *directory)
@@ -28,24 +28,24 @@ static void step_set_aside(struct advice advice, uint32_t id, const char *direct
 
 static void look_at_foreign(const struct exam *exam, const json_t *place)
 {
-    uint32_t id = figure_id(place, "node");
+    uint32_t id = figure_id(place, .node);
     struct advice advice = {exam, finding_add(exam, FINDING_TWO_CLUSTERS, id,
                                               "%s, so the writes of clients that use this address do not reach this "
                                               "cluster\nThis happens when a node is started with an empty or wrong "
                                               "directory and without --join. Its directory is kept below, so that you "
                                               "can export what was written there.",
-                                              figure_text(place, "silent"))};
-    if (figure_find(exam->nodes, "node", id) == place && ids_have(default_members(exam), id)) {
-        if (data_path(figure_at(place, "foreign"))[0] == '\0')
+                                              figure_text(place, .silent))};
+    if (figure_find(exam->nodes, .node, id) == place && ids_have(default_members(exam), id)) {
+        if (data_path(figure_at(place, .foreign))[0] == '\0')
             return;
-        json_t *process = json_copy(figure_at(place, "foreign"));
-        json_object_set(process, "node", figure_at(place, "node"));
+        json_t *process = json_copy(figure_at(place, .foreign));
+        json_object_set(process, FIGURE_NAME(.node), figure_at(place, .node));
         remedy_begin(advice, "If it should be node %u of this cluster", id);
         step_stop(advice, process);
-        if (figure_at(process, "mirror") == NULL)
+        if (figure_at(process, .mirror) == NULL)
             step_set_aside(advice, id, data_path(process));
-        FOR_EACH (side, figure_at(process, "mirror")) /* the node would find the other cluster's data on either */
-            step_set_aside(advice, id, figure_text(side, "path"));
+        FOR_EACH (side, figure_list(process, .mirror)) /* the node would find the other cluster's data on either */
+            step_set_aside(advice, id, figure_text(side, .path));
         step_rejoin(advice, id);
         json_decref(process);
     } else {
@@ -67,7 +67,7 @@ static json_t *ids_without(const json_t *ids, const json_t *others)
  */
 static struct phrase change_words(const json_t *group)
 {
-    const json_t *members = figure_at(group, "member_ids"), *planned = figure_at(group, "planned_ids");
+    const json_t *members = figure_at(group, .member_ids), *planned = figure_at(group, .planned_ids);
     json_t *come = ids_without(planned, members), *go = ids_without(members, planned);
     struct phrase words = {""};
     if (json_array_size(come) > 0 && json_array_size(come) == json_array_size(go)) {
@@ -88,7 +88,7 @@ static struct phrase change_words(const json_t *group)
 
 static bool intends(const json_t *intent, const char *verb)
 {
-    return strcmp(figure_text(intent, "verb"), verb) == 0;
+    return strcmp(figure_text(intent, .verb), verb) == 0;
 }
 
 /* The nodes of a replacement are pairs of an old and a new one. */
@@ -100,9 +100,9 @@ static bool is_newcomer(const json_t *intent, size_t place)
 /* `member add` changes the groups that have all the earlier members of `default`, if their protocol allows it. */
 static bool grows_with_cluster(const struct exam *exam, const json_t *intent, const json_t *group)
 {
-    const struct protocol *protocol = protocol_find(figure_text(group, "protocol"));
+    const struct protocol *protocol = protocol_find(figure_text(group, .protocol));
     FOR_EACH (id, default_members(exam))
-        if (!ids_have(figure_at(intent, "nodes"), id_in(id)) && !ids_have(figure_at(group, "member_ids"), id_in(id)))
+        if (!ids_have(figure_list(intent, .nodes), id_in(id)) && !ids_have(figure_list(group, .member_ids), id_in(id)))
             return false;
     return protocol != NULL && protocol_is_consensus(protocol);
 }
@@ -110,8 +110,8 @@ static bool grows_with_cluster(const struct exam *exam, const json_t *intent, co
 /* Would the command still change this group? */
 static bool remains(const struct exam *exam, const json_t *intent, const json_t *group)
 {
-    FOR_EACH (id, figure_at(intent, "nodes")) {
-        bool member = ids_have(figure_at(group, "member_ids"), id_in(id));
+    FOR_EACH (id, figure_list(intent, .nodes)) {
+        bool member = ids_have(figure_list(group, .member_ids), id_in(id));
         if (intends(intent, "add") ? !member && grows_with_cluster(exam, intent, group)
                                    : member && !is_newcomer(intent, id_place))
             return true;
@@ -122,10 +122,10 @@ static bool remains(const struct exam *exam, const json_t *intent, const json_t 
 /* The first node that the command is to remove and that is still in the cluster, or 0. It may be in no group. */
 static uint32_t lingering_node(const struct exam *exam, const json_t *intent)
 {
-    const json_t *leaving = figure_at(figure_find(exam->groups, "group", 0), "leaving_ids");
-    FOR_EACH (id, figure_at(intent, "nodes")) {
-        const json_t *node = figure_find(exam->nodes, "node", id_in(id));
-        if (!is_newcomer(intent, id_place) && node != NULL && !figure_holds(node, "leaves") &&
+    const json_t *leaving = figure_at(figure_find(exam->groups, .group, 0), .leaving_ids);
+    FOR_EACH (id, figure_list(intent, .nodes)) {
+        const json_t *node = figure_find(exam->nodes, .node, id_in(id));
+        if (!is_newcomer(intent, id_place) && node != NULL && !figure_holds(node, .leaves) &&
             !ids_have(leaving, id_in(id)))
             return id_in(id);
     }
@@ -136,8 +136,8 @@ static uint32_t lingering_node(const struct exam *exam, const json_t *intent)
  * change, or names a new node that has been removed since. */
 static bool is_unfinished(const struct exam *exam, const json_t *intent)
 {
-    FOR_EACH (id, figure_at(intent, "nodes"))
-        if (is_newcomer(intent, id_place) && figure_find(exam->nodes, "node", id_in(id)) == NULL)
+    FOR_EACH (id, figure_list(intent, .nodes))
+        if (is_newcomer(intent, id_place) && figure_find(exam->nodes, .node, id_in(id)) == NULL)
             return false;
     FOR_EACH (group, exam->groups)
         if (remains(exam, intent, group))
@@ -149,9 +149,9 @@ static bool is_unfinished(const struct exam *exam, const json_t *intent)
 static const json_t *unfinished_intent(const struct exam *exam)
 {
     FOR_EACH (node, exam->nodes) {
-        if (figure_holds(node, "gateway")) /* it may be told of the beginning, but not of the end */
+        if (figure_holds(node, .gateway)) /* it may be told of the beginning, but not of the end */
             continue;
-        FOR_EACH (intent, figure_at(node, "intents"))
+        FOR_EACH (intent, figure_list(node, .intents))
             if (is_unfinished(exam, intent))
                 return intent;
     }
@@ -160,15 +160,15 @@ static const json_t *unfinished_intent(const struct exam *exam)
 
 static void add_intent(const struct exam *exam, const json_t *intent)
 {
-    const json_t *ids = figure_at(intent, "nodes");
+    const json_t *ids = figure_at(intent, .nodes);
     json_t *left = json_array();
     FOR_EACH (group, exam->groups)
         if (remains(exam, intent, group))
             json_array_append(left, group);
-    struct phrase words = phrase_of("member %s %s", shell_word(figure_text(intent, "verb")).text,
+    struct phrase words = phrase_of("member %s %s", shell_word(figure_text(intent, .verb)).text,
                                     tally_ids(ids, " ").text);
-    if (figure_at(intent, "k") != NULL)
-        phrase_add(&words, " --k %u", figure_id(intent, "k"));
+    if (figure_at(intent, .k) != NULL)
+        phrase_add(&words, " --k %u", figure_id(intent, .k));
     struct phrase rest = json_array_size(left) > 0 ? phrase_of("changed %s", tally_groups(left).text)
                                                    : phrase_of("removed node %u", lingering_node(exam, intent));
     struct advice advice = {exam, finding_add(exam, FINDING_UNFINISHED_CHANGE, id_in(json_array_get(ids, 0)),
@@ -190,7 +190,7 @@ static void add_intent(const struct exam *exam, const json_t *intent)
 static bool is_sharded(const struct exam *exam)
 {
     FOR_EACH (node, exam->nodes)
-        if (figure_at(node, "shards") != NULL)
+        if (figure_at(node, .shards) != NULL)
             return true;
     return false;
 }
@@ -198,7 +198,7 @@ static bool is_sharded(const struct exam *exam)
 /* A sharded cluster moves copies and leaders by itself all the time. That needs nobody's help unless a node is down. */
 static bool is_routine(const struct exam *exam, const json_t *group)
 {
-    FOR_EACH (id, figure_at(group, "planned_ids"))
+    FOR_EACH (id, figure_list(group, .planned_ids))
         if (node_is_down(exam->nodes, id_in(id)))
             return false;
     return is_sharded(exam);
@@ -206,7 +206,7 @@ static bool is_routine(const struct exam *exam, const json_t *group)
 
 static bool is_made_by_cluster(const json_t *group)
 {
-    const char *name = figure_text(group, "name"), *service = figure_text(group, "service");
+    const char *name = figure_text(group, .name), *service = figure_text(group, .service);
     return (strcmp(name, "names") == 0 && strcmp(service, NAMES_SERVICE) == 0) ||
            (strcmp(name, "mqtt") == 0 && strcmp(service, BROKER_SERVICE) == 0);
 }
@@ -215,19 +215,20 @@ static bool is_made_by_cluster(const json_t *group)
  * purpose. */
 static bool may_be_outgrown(const struct exam *exam, const json_t *group)
 {
-    const struct protocol *protocol = protocol_find(figure_text(group, "protocol"));
-    return figure_holds(figure_find(exam->groups, "group", 0), "instance") && !figure_holds(group, "instance") &&
+    const struct protocol *protocol = protocol_find(figure_text(group, .protocol));
+    return figure_holds(figure_find(exam->groups, .group, 0), .instance) && !figure_holds(group, .instance) &&
            protocol != NULL && protocol_is_consensus(protocol) &&
-           figure_find(shards_listed(exam->nodes), "group", figure_id(group, "group")) == NULL;
+           figure_find(shards_listed(exam->nodes), .group, figure_id(group, .group)) == NULL;
 }
 
 /* The balancer gives new nodes votes and shards, so no `learner` reminds the operator of the other groups. */
 static void look_at_growth(const struct exam *exam, const json_t *group)
 {
-    const json_t *members = figure_at(group, "member_ids");
+    const json_t *members = figure_at(group, .member_ids);
     size_t count = json_array_size(members);
     bool is_own = !is_made_by_cluster(group);
-    if ((is_own && !may_be_outgrown(exam, group)) || count == 0 || json_array_size(figure_at(group, "planned_ids")) > 0)
+    if ((is_own && !may_be_outgrown(exam, group)) || count == 0 ||
+        json_array_size(figure_list(group, .planned_ids)) > 0)
         return;
     json_t *come = json_array();
     FOR_EACH (id, default_members(exam))
@@ -235,7 +236,7 @@ static void look_at_growth(const struct exam *exam, const json_t *group)
             !node_is_down(exam->nodes, id_in(id)))
             json_array_append(come, id);
     if (count < MASKING_MEMBERS && count + json_array_size(come) == MASKING_MEMBERS) {
-        const char *name = figure_text(group, "name");
+        const char *name = figure_text(group, .name);
         struct advice advice = {exam, finding_add(exam, is_own ? FINDING_SMALL_GROUP : FINDING_UNFINISHED_CHANGE,
                                                   id_in(json_array_get(members, 0)),
                                                   "group %s is only on %s, so it tolerates no failure\nThe balancer "
@@ -251,26 +252,26 @@ static void look_at_plans(const struct exam *exam, const json_t *intent)
 {
     json_t *tally = json_object();
     FOR_EACH (group, exam->groups)
-        if (json_array_size(figure_at(group, "planned_ids")) > 0 && !remains(exam, intent, group) &&
+        if (json_array_size(figure_list(group, .planned_ids)) > 0 && !remains(exam, intent, group) &&
             !is_routine(exam, group))
             tally_add(tally,
-                      phrase_of("from the members %s to %s", tally_ids(figure_at(group, "member_ids"), ",").text,
-                                tally_ids(figure_at(group, "planned_ids"), ",").text)
+                      phrase_of("from the members %s to %s", tally_ids(figure_at(group, .member_ids), ",").text,
+                                tally_ids(figure_at(group, .planned_ids), ",").text)
                           .text,
                       group);
     TALLY_EACH (change, groups, tally) {
         const json_t *group = json_array_get(groups, 0);
-        struct advice advice = {exam, finding_add(exam, FINDING_UNFINISHED_CHANGE, figure_id(group, "leader"),
+        struct advice advice = {exam, finding_add(exam, FINDING_UNFINISHED_CHANGE, figure_id(group, .leader),
                                                   "the reconfiguration of %s %s is not finished\nIt ends by itself "
                                                   "when the new members are up and have the data. Until then no other "
                                                   "can begin.",
                                                   tally_groups(groups).text, change)};
         struct phrase words = change_words(group);
         if (words.text[0] != '\0') {
-            if (json_array_size(groups) == 1 && figure_id(group, "group") != 0)
-                phrase_add(&words, " --group %s", shell_word(figure_text(group, "name")).text);
+            if (json_array_size(groups) == 1 && figure_id(group, .group) != 0)
+                phrase_add(&words, " --group %s", shell_word(figure_text(group, .name)).text);
             remedy_begin(advice, "To finish it");
-            FOR_EACH (id, figure_at(group, "planned_ids"))
+            FOR_EACH (id, figure_list(group, .planned_ids))
                 if (node_is_down(exam->nodes, id_in(id)))
                     step_start(advice, id_in(id), NULL);
             step_lockstep(advice, words.text);
@@ -290,8 +291,8 @@ static uint32_t half_replaced_by(const struct exam *exam, uint32_t learner)
     FOR_EACH (id, default_members(exam)) {
         bool left = false, shares = false;
         FOR_EACH (group, exam->groups) {
-            const json_t *members = figure_at(group, "member_ids");
-            left |= ids_have(members, learner) && figure_holds(group, "instance");
+            const json_t *members = figure_at(group, .member_ids);
+            left |= ids_have(members, learner) && figure_holds(group, .instance);
             shares |= ids_have(members, learner) && ids_have(members, id_in(id));
         }
         if (left && !shares && count++ == 0)
@@ -336,10 +337,10 @@ static void look_at_learner(const struct exam *exam, uint32_t id)
 
 static bool is_planned(const struct exam *exam, const json_t *intent, uint32_t id)
 {
-    if (ids_have(figure_at(intent, "nodes"), id))
+    if (ids_have(figure_list(intent, .nodes), id))
         return true;
     FOR_EACH (group, exam->groups)
-        if (ids_have(figure_at(group, "planned_ids"), id))
+        if (ids_have(figure_list(group, .planned_ids), id))
             return true;
     return false;
 }
@@ -347,18 +348,18 @@ static bool is_planned(const struct exam *exam, const json_t *intent, uint32_t i
 static void look_at_votes(const struct exam *exam, const json_t *intent, const json_t *node, uint32_t id)
 {
     json_t *mute = json_array();
-    FOR_EACH (own, figure_at(node, "groups")) {
-        bool member = !json_is_false(figure_at(own, "member"));
+    FOR_EACH (own, figure_list(node, .groups)) {
+        bool member = !json_is_false(figure_at(own, .member));
         /* A node that joined before the first split is given shards just as a follower is. */
-        bool needs_no_vote = figure_holds(own, "follower") || figure_at(node, "shards") != NULL;
-        if (!member && figure_id(own, "group") == 0 && !figure_holds(node, "leaves") && !needs_no_vote &&
+        bool needs_no_vote = figure_holds(own, .follower) || figure_at(node, .shards) != NULL;
+        if (!member && figure_id(own, .group) == 0 && !figure_holds(node, .leaves) && !needs_no_vote &&
             !(sees_others(exam) && is_planned(exam, intent, id)))
             look_at_learner(exam, id);
-        if (member && (!figure_holds(own, "voter") || figure_holds(own, "doubts")))
+        if (member && (!figure_holds(own, .voter) || figure_holds(own, .doubts)))
             json_array_append(mute, own);
     }
     if (json_array_size(mute) > 0) {
-        const char *waits = figure_text(node, "waits");
+        const char *waits = figure_text(node, .waits);
         struct advice advice = {exam, finding_add(exam, FINDING_NO_VOTE, id,
                                                   "node %u does not count in %s: %s\n"
                                                   "Keep all other nodes running until it does.",
@@ -374,7 +375,7 @@ static void look_at_votes(const struct exam *exam, const json_t *intent, const j
 static void look_at_views(const struct exam *exam, const json_t *node, uint32_t id)
 {
     json_t *groups = json_array();
-    FOR_EACH (own, sees_others(exam) ? figure_at(node, "groups") : NULL)
+    FOR_EACH (own, sees_others(exam) ? figure_at(node, .groups) : NULL)
         if (member_awaits_view(own))
             json_array_append(groups, own);
     if (json_array_size(groups) > 0) {
@@ -385,7 +386,7 @@ static void look_at_views(const struct exam *exam, const json_t *node, uint32_t 
                                                   id, tally_groups(groups).text)};
         remedy_begin(advice, "To begin a new view now");
         for (size_t i = 0; i < json_array_size(groups) && i < TRANSFERS_MAX; i++) {
-            struct phrase name = shell_word(figure_text(json_array_get(groups, i), "name"));
+            struct phrase name = shell_word(figure_text(json_array_get(groups, i), .name));
             step_lockstep(advice, phrase_of("leader transfer --group %s", name.text).text);
         }
     }
@@ -403,10 +404,10 @@ void findings_of_members(const struct exam *exam)
     FOR_EACH (group, intent == NULL && is_sharded(exam) ? exam->groups : NULL)
         look_at_growth(exam, group);
     FOR_EACH (node, exam->nodes) {
-        if (figure_at(node, "foreign") != NULL)
+        if (figure_at(node, .foreign) != NULL)
             look_at_foreign(exam, node);
-        else if (!figure_holds(node, "gateway") && !node_is_cut_off(exam->nodes, node))
-            look_at_votes(exam, intent, node, figure_id(node, "node"));
-        look_at_views(exam, node, figure_id(node, "node"));
+        else if (!figure_holds(node, .gateway) && !node_is_cut_off(exam->nodes, node))
+            look_at_votes(exam, intent, node, figure_id(node, .node));
+        look_at_views(exam, node, figure_id(node, .node));
     }
 }

@@ -26,7 +26,7 @@ static struct phrase as_megabytes(double bytes)
 /* That of its machine or container, or of --memory-limit. */
 static double memory_of(const json_t *node)
 {
-    return figure(node, "settings.memory_limit_bytes");
+    return figure(node, .settings.memory_limit_bytes);
 }
 
 /* Applies a function of node/memory_margin.h to a figure, which may be missing or absurd. */
@@ -36,26 +36,23 @@ static double apply(uint64_t (*function)(uint64_t), double bytes)
 }
 
 /* For a figure whose 0 means that there is none. */
-static double figure_or(const json_t *object, const char *path, double otherwise)
-{
-    return figure_holds(object, path) ? figure(object, path) : otherwise;
-}
+#define figure_or(object, path, otherwise) (figure_holds(object, path) ? figure(object, path) : (double)(otherwise))
 
 static double keys_of(const json_t *node)
 {
-    return figure(node, "info.used_memory_dataset") - figure_or(node, "service_bytes", 0);
+    return figure(node, .info.used_memory_dataset) - figure_or(node, .service_bytes, 0);
 }
 
 static bool runs_service(const json_t *group)
 {
-    const char *service = figure_text(group, "service");
+    const char *service = figure_text(group, .service);
     return strcmp(service, NAMES_SERVICE) == 0 || strcmp(service, BROKER_SERVICE) == 0;
 }
 
 /* What the memory for data leaves to the keys. */
 static double room_for_keys(const json_t *node)
 {
-    return figure_or(node, "key_bytes_max", DATA_SHARE * memory_of(node));
+    return figure_or(node, .key_bytes_max, DATA_SHARE * memory_of(node));
 }
 
 /* ---- keys ---- */
@@ -89,8 +86,8 @@ static void set_maxmemory_everywhere(struct advice advice, double bytes)
 
 static void look_at_memory_limit(const struct exam *exam, const json_t *node, uint32_t id)
 {
-    double limit = figure(node, "info.maxmemory"), memory = memory_of(node);
-    if (!(limit > memory || (limit == 0 && figure(node, "info.used_memory_rss") > FINDING_NEARLY * memory)))
+    double limit = figure(node, .info.maxmemory), memory = memory_of(node);
+    if (!(limit > memory || (limit == 0 && figure(node, .info.used_memory_rss) > FINDING_NEARLY * memory)))
         return;
     struct advice advice = {
         exam, finding_add(exam, FINDING_MAXMEMORY_ABOVE_LIMIT, id,
@@ -131,28 +128,28 @@ static void advise_on_memory(struct advice advice, const json_t *node)
         remedy_begin(advice, "If all data must stay");
         set_maxmemory_everywhere(advice, wanted);
     } else {
-        remedy_more_memory(advice, wanted, figure_or(node, "service_bytes", 0), as_megabytes(wanted).text);
+        remedy_more_memory(advice, wanted, figure_or(node, .service_bytes, 0), as_megabytes(wanted).text);
     }
     remedy_begin(advice, "If the data is a cache, from which any key may be evicted");
     step_set(advice, node, "maxmemory-policy", "allkeys-lru");
-    if (!figure_holds(node, "info.maxmemory"))
+    if (!figure_holds(node, .info.maxmemory))
         set_maxmemory_everywhere(advice, safe_maxmemory(nodes));
 }
 
 static bool is_at_limit(const json_t *group, double part)
 {
-    double bytes = figure(group, "bytes"), most = figure(group, "bytes_max");
-    return bytes > part * most || (figure_holds(group, "refuses_writes") && bytes > most / 2);
+    double bytes = figure(group, .bytes), most = figure(group, .bytes_max);
+    return bytes > part * most || (figure_holds(group, .refuses_writes) && bytes > most / 2);
 }
 
 /* Is the group full at a limit or cap of this node, although another member allows more? */
 static bool holds_back(const json_t *nodes, const json_t *own)
 {
-    double most = figure(own, "bytes_max");
-    if (!(is_at_limit(own, FULL) && figure(own, "own_bytes_max") <= ALIKE * most))
+    double most = figure(own, .bytes_max);
+    if (!(is_at_limit(own, FULL) && figure(own, .own_bytes_max) <= ALIKE * most))
         return false;
-    FOR_EACH (id, figure_at(own, "member_ids"))
-        if (figure(group_at(figure_find(nodes, "node", id_in(id)), own), "own_bytes_max") > ALIKE * most)
+    FOR_EACH (id, figure_list(own, .member_ids))
+        if (figure(group_at(figure_find(nodes, .node, id_in(id)), own), .own_bytes_max) > ALIKE * most)
             return true;
     return false;
 }
@@ -160,8 +157,8 @@ static bool holds_back(const json_t *nodes, const json_t *own)
 static struct phrase groups_held_back(const json_t *nodes, const json_t *node)
 {
     json_t *groups = json_array();
-    FOR_EACH (own, figure_at(node, "groups"))
-        if (figure_holds(own, "member") && !runs_service(own) && holds_back(nodes, own))
+    FOR_EACH (own, figure_list(node, .groups))
+        if (figure_holds(own, .member) && !runs_service(own) && holds_back(nodes, own))
             json_array_append(groups, (json_t *)own);
     struct phrase clause = {""};
     if (json_array_size(groups) > 0)
@@ -174,35 +171,35 @@ static struct phrase groups_held_back(const json_t *nodes, const json_t *node)
 static struct phrase services_beside_keys(const json_t *node)
 {
     struct phrase clause = {""};
-    FOR_EACH (own, figure_at(node, "groups"))
-        if (figure(own, "bytes") - figure(own, "history_bytes") > figure(own, "reserve_bytes"))
-            phrase_add(&clause, ", less %s in group %s", amount_of_bytes(figure(own, "bytes")).text,
-                       figure_text(own, "name"));
+    FOR_EACH (own, figure_list(node, .groups))
+        if (figure(own, .bytes) - figure(own, .history_bytes) > figure(own, .reserve_bytes))
+            phrase_add(&clause, ", less %s in group %s", amount_of_bytes(figure(own, .bytes)).text,
+                       figure_text(own, .name));
     return clause;
 }
 
 static bool has_refusing_keys(const json_t *node)
 {
-    FOR_EACH (own, figure_at(node, "groups"))
-        if (figure_holds(own, "refuses_writes") && !runs_service(own))
+    FOR_EACH (own, figure_list(node, .groups))
+        if (figure_holds(own, .refuses_writes) && !runs_service(own))
             return true;
     return false;
 }
 
 static bool has_maxmemory(const json_t *node)
 {
-    return figure(node, "info.maxmemory") > 0 && !(figure(node, "info.maxmemory") > memory_of(node));
+    return figure(node, .info.maxmemory) > 0 && !(figure(node, .info.maxmemory) > memory_of(node));
 }
 
 static bool evicts_keys(const json_t *node)
 {
-    return figure_or(node, "effective_maxmemory", figure(node, "info.maxmemory")) > 0 &&
-           strcmp(figure_text(node, "info.maxmemory_policy"), "noeviction") != 0;
+    return figure_or(node, .effective_maxmemory, figure(node, .info.maxmemory)) > 0 &&
+           strcmp(figure_text(node, .info.maxmemory_policy), "noeviction") != 0;
 }
 
 static double limit_of_keys(const json_t *node)
 {
-    return has_maxmemory(node) ? figure_or(node, "effective_maxmemory", figure(node, "info.maxmemory"))
+    return has_maxmemory(node) ? figure_or(node, .effective_maxmemory, figure(node, .info.maxmemory))
                                : room_for_keys(node);
 }
 
@@ -210,13 +207,13 @@ static double limit_of_keys(const json_t *node)
 static bool is_full_of_keys(const json_t *node)
 {
     double part = has_refusing_keys(node) ? 0.5 : has_maxmemory(node) ? INFINITY : FULL;
-    return figure_holds(node, "memory_full") || (!evicts_keys(node) && keys_of(node) > part * limit_of_keys(node));
+    return figure_holds(node, .memory_full) || (!evicts_keys(node) && keys_of(node) > part * limit_of_keys(node));
 }
 
 static void look_at_memory_used(const struct exam *exam, const json_t *node, uint32_t id)
 {
     double limit = limit_of_keys(node);
-    bool full = is_full_of_keys(node), by_maxmemory = has_maxmemory(node) && limit >= figure(node, "info.maxmemory");
+    bool full = is_full_of_keys(node), by_maxmemory = has_maxmemory(node) && limit >= figure(node, .info.maxmemory);
     if (!full && (evicts_keys(node) || !(keys_of(node) > FINDING_NEARLY * limit)))
         return;
     json_t *finding =
@@ -232,19 +229,19 @@ static void look_at_memory_used(const struct exam *exam, const json_t *node, uin
 
 static void look_at_memory_of_others(const struct exam *exam, const json_t *node, uint32_t id)
 {
-    double limit = figure(node, "info.maxmemory");
-    if (figure_at(node, "shards") != NULL) /* the nodes hold different data */
+    double limit = figure(node, .info.maxmemory);
+    if (figure_at(node, .shards) != NULL) /* the nodes hold different data */
         return;
     FOR_EACH (other, limit > 0 ? exam->nodes : NULL) {
-        double others = figure(other, "info.maxmemory");
+        double others = figure(other, .info.maxmemory);
         if (!holds_data(other) || !(others == 0 || others > limit))
             continue;
         struct advice advice = {
             exam, finding_add(exam, FINDING_MAXMEMORY_DIFFERS, id,
                               "maxmemory of node %u is %s, but node %u lets in more, and all hold the same data\n"
                               "Give all nodes the same maxmemory.",
-                              id, amount_of_bytes(limit).text, figure_id(other, "node"))};
-        remedy_begin(advice, "To use the value of node %u", figure_id(other, "node"));
+                              id, amount_of_bytes(limit).text, figure_id(other, .node))};
+        remedy_begin(advice, "To use the value of node %u", figure_id(other, .node));
         step_set(advice, node, "maxmemory", amount_of_count(others).text);
         return;
     }
@@ -257,11 +254,11 @@ static void look_at_memory_of_others(const struct exam *exam, const json_t *node
 static json_t *down_and_limiting(const json_t *nodes, const json_t *group)
 {
     json_t *down = json_array();
-    FOR_EACH (id, figure_at(group, "member_ids")) {
-        const json_t *own = group_at(figure_find(nodes, "node", id_in(id)), group);
+    FOR_EACH (id, figure_list(group, .member_ids)) {
+        const json_t *own = group_at(figure_find(nodes, .node, id_in(id)), group);
         if (node_is_down(nodes, id_in(id))) {
             json_array_append(down, id);
-        } else if (!(figure(own, "own_bytes_max") > ALIKE * figure(group, "bytes_max"))) {
+        } else if (!(figure(own, .own_bytes_max) > ALIKE * figure(group, .bytes_max))) {
             json_array_clear(down);
             return down;
         }
@@ -284,8 +281,8 @@ static void add_limit_of_down(const struct exam *exam, const json_t *groups)
                     "the memory of node %s still limits %s although that node is down: %s holds %s of at most "
                     "%s, and writes beyond that get OOM\n"
                     "Start the node with more memory, replace or remove it, or delete keys.",
-                    tally_ids(down, " or ").text, tally_groups(groups).text, figure_text(first, "name"),
-                    amount_of_bytes(figure(first, "bytes")).text, amount_of_bytes(figure(first, "bytes_max")).text)};
+                    tally_ids(down, " or ").text, tally_groups(groups).text, figure_text(first, .name),
+                    amount_of_bytes(figure(first, .bytes)).text, amount_of_bytes(figure(first, .bytes_max)).text)};
     remedy_begin(advice, "When you have given %s more memory", tally_nodes(down).text);
     FOR_EACH (each, down)
         step_start(advice, id_in(each), NULL);
@@ -323,15 +320,15 @@ static const json_t *unexplained_limiter(const json_t *nodes, const json_t *grou
 {
     const json_t *limiter = NULL;
     bool full = false;
-    FOR_EACH (id, figure_at(group, "member_ids")) {
-        const json_t *node = figure_find(nodes, "node", id_in(id)), *own = group_at(node, group);
+    FOR_EACH (id, figure_list(group, .member_ids)) {
+        const json_t *node = figure_find(nodes, .node, id_in(id)), *own = group_at(node, group);
         if (own == NULL)
             continue;
         if (is_full_of_keys(node))
             return NULL;
-        bool limits = figure(own, "own_bytes_max") <= ALIKE * figure(own, "bytes_max");
-        full |= figure_holds(own, "refuses_writes") || (limits && is_at_limit(own, FULL));
-        if (limiter == NULL || figure(own, "own_bytes_max") < figure(group_at(limiter, group), "own_bytes_max"))
+        bool limits = figure(own, .own_bytes_max) <= ALIKE * figure(own, .bytes_max);
+        full |= figure_holds(own, .refuses_writes) || (limits && is_at_limit(own, FULL));
+        if (limiter == NULL || figure(own, .own_bytes_max) < figure(group_at(limiter, group), .own_bytes_max))
             limiter = node;
     }
     return full && !is_limited_by_down(nodes, group) ? limiter : NULL;
@@ -344,19 +341,19 @@ static void look_at_full_groups(const struct exam *exam)
     FOR_EACH (group, exam->groups) {
         const json_t *limiter = runs_service(group) ? NULL : unexplained_limiter(exam->nodes, group);
         if (limiter != NULL)
-            tally_add(tally, phrase_of("%u", figure_id(limiter, "node")).text, group);
+            tally_add(tally, phrase_of("%u", figure_id(limiter, .node)).text, group);
     }
     TALLY_EACH (id, groups, tally) {
         const json_t *first = json_array_get(groups, 0), *node = unexplained_limiter(exam->nodes, first);
         struct advice advice = {
-            exam, finding_add(exam, FINDING_MEMORY_FULL, figure_id(node, "node"),
+            exam, finding_add(exam, FINDING_MEMORY_FULL, figure_id(node, .node),
                               "writes to %s get OOM: %s holds %s, and node %s allows it at most %s\n"
                               "Give that node more memory, or more address space if it runs under ulimit -v; or "
                               "delete keys.",
-                              tally_groups(groups).text, figure_text(first, "name"),
-                              amount_of_bytes(figure(first, "bytes")).text, id,
-                              amount_of_bytes(figure(group_at(node, first), "own_bytes_max")).text)};
-        remedy_more_memory(advice, 2 * most_data(exam->nodes), figure_or(node, "service_bytes", 0), NULL);
+                              tally_groups(groups).text, figure_text(first, .name),
+                              amount_of_bytes(figure(first, .bytes)).text, id,
+                              amount_of_bytes(figure(group_at(node, first), .own_bytes_max)).text)};
+        remedy_more_memory(advice, 2 * most_data(exam->nodes), figure_or(node, .service_bytes, 0), NULL);
     }
     json_decref(tally);
 }
@@ -373,13 +370,13 @@ struct service_room {
 
 static struct service_room room_at(const json_t *node, const json_t *own)
 {
-    double maxmemory = figure_or(own, "maxmemory", INFINITY);
+    double maxmemory = figure_or(own, .maxmemory, INFINITY);
     struct service_room room = {.node = node,
                                 .group = own,
-                                .bytes = figure(own, "bytes") - figure_or(own, "history_bytes", 0),
-                                .limit = fmin(maxmemory, figure(own, "limit_bytes"))};
+                                .bytes = figure(own, .bytes) - figure_or(own, .history_bytes, 0),
+                                .limit = fmin(maxmemory, figure(own, .limit_bytes))};
     room.by_maxmemory = maxmemory <= room.limit && isfinite(maxmemory);
-    room.full = figure_holds(own, "refuses_writes") || room.bytes > FULL * room.limit;
+    room.full = figure_holds(own, .refuses_writes) || room.bytes > FULL * room.limit;
     return room;
 }
 
@@ -391,8 +388,8 @@ static bool is_tight(const struct service_room *room)
 static const json_t *largest_content(const json_t *group)
 {
     const json_t *largest = NULL;
-    FOR_EACH (kind, figure_at(group, "contents"))
-        if (largest == NULL || figure(kind, "bytes") > figure(largest, "bytes"))
+    FOR_EACH (kind, figure_list(group, .contents))
+        if (largest == NULL || figure(kind, .bytes) > figure(largest, .bytes))
             largest = kind;
     return largest;
 }
@@ -400,41 +397,40 @@ static const json_t *largest_content(const json_t *group)
 static struct phrase contents_of(const json_t *group)
 {
     struct phrase list = {""};
-    FOR_EACH (kind, figure_at(group, "contents"))
-        if (figure_holds(kind, "count"))
-            phrase_add(&list, "%s%s: %.0f with %s", list.text[0] == '\0' ? " (" : "; ", figure_text(kind, "name"),
-                       figure(kind, "count"), amount_of_bytes(figure(kind, "bytes")).text);
+    FOR_EACH (kind, figure_list(group, .contents))
+        if (figure_holds(kind, .count))
+            phrase_add(&list, "%s%s: %.0f with %s", list.text[0] == '\0' ? " (" : "; ", figure_text(kind, .name),
+                       figure(kind, .count), amount_of_bytes(figure(kind, .bytes)).text);
     phrase_add(&list, "%s", list.text[0] != '\0' ? ")" : "");
     return list;
 }
 
 static double queued_bytes(const json_t *group)
 {
-    FOR_EACH (kind, figure_at(group, "contents"))
-        if (strcmp(figure_text(kind, "name"), "queued messages") == 0)
-            return figure(kind, "bytes");
+    FOR_EACH (kind, figure_list(group, .contents))
+        if (strcmp(figure_text(kind, .name), "queued messages") == 0)
+            return figure(kind, .bytes);
     return 0;
 }
 
 /* Those with less than a sixteenth of the longest and of the largest queue are left out. */
 static struct phrase largest_queues(const json_t *group)
 {
-    const json_t *queues = figure_at(group, "large_queues"), *first = json_array_get(queues, 0);
+    const json_t *queues = figure_at(group, .large_queues), *first = json_array_get(queues, 0);
     struct phrase list = {""};
     FOR_EACH (queue, queues)
-        if (16 * figure(queue, "bytes") >= figure(first, "bytes") ||
-            16 * figure(queue, "messages") >= figure(first, "messages"))
+        if (16 * figure(queue, .bytes) >= figure(first, .bytes) ||
+            16 * figure(queue, .messages) >= figure(first, .messages))
             phrase_add(&list, "%s%s (%s, %.0f messages with %s)", queue == first ? "; most waits for " : ", ",
-                       shell_word(figure_text(queue, "client")).text,
-                       figure_holds(queue, "away") ? "away" : "connected", figure(queue, "messages"),
-                       amount_of_bytes(figure(queue, "bytes")).text);
+                       shell_word(figure_text(queue, .client)).text, figure_holds(queue, .away) ? "away" : "connected",
+                       figure(queue, .messages), amount_of_bytes(figure(queue, .bytes)).text);
     return list;
 }
 
 static const char *how_to_free(const json_t *group)
 {
-    const char *kind = figure_text(largest_content(group), "name");
-    if (strcmp(figure_text(group, "service"), NAMES_SERVICE) == 0)
+    const char *kind = figure_text(largest_content(group), .name);
+    if (strcmp(figure_text(group, .service), NAMES_SERVICE) == 0)
         return strcmp(kind, "leases") == 0 ? "Revoke leases that are not needed (etcdctl lease list)"
                                            : "Delete keys through etcd's API (etcdctl del)";
     if (strcmp(kind, "retained messages") == 0)
@@ -448,10 +444,10 @@ static void remedy_higher_maxmemory(struct advice advice, double limit)
     struct phrase higher = as_megabytes(fmax(2 * limit, 0x1p24));
     bool is_an_option = false;
     FOR_EACH (node, advice.exam->nodes)
-        is_an_option |= figure(node, "settings.maxmemory") == limit;
+        is_an_option |= figure(node, .settings.maxmemory) == limit;
     remedy_begin(advice, "If all data must stay, and Redis keys may take as much");
     FOR_EACH (node, advice.exam->nodes) {
-        if (!holds_data(node) || (is_an_option && figure(node, "settings.maxmemory") != limit))
+        if (!holds_data(node) || (is_an_option && figure(node, .settings.maxmemory) != limit))
             continue;
         step_restart(advice, node, SETTINGS("maxmemory", higher.text));
         step_lockstep(advice, "status --wait 10m");
@@ -460,16 +456,16 @@ static void remedy_higher_maxmemory(struct advice advice, double limit)
 
 static void add_full_service(const struct exam *exam, const struct service_room *room)
 {
-    bool is_names = strcmp(figure_text(room->group, "service"), NAMES_SERVICE) == 0;
-    uint32_t id = figure_id(room->node, "node");
+    bool is_names = strcmp(figure_text(room->group, .service), NAMES_SERVICE) == 0;
+    uint32_t id = figure_id(room->node, .node);
     struct phrase cause = room->by_maxmemory ? phrase_of("the --maxmemory of the start")
                                              : phrase_of("what the memory of node %u leaves beside its other data", id);
     struct advice advice = {
         exam,
         finding_add(exam, room->full ? FINDING_MEMORY_FULL : FINDING_MEMORY_NEARLY_FULL, id,
                     "the %s (group %s) has room for %s, which is %s, and holds %s%s: %s%s%s\n%s, or %s.",
-                    is_names ? "name service" : "MQTT broker", figure_text(room->group, "name"),
-                    amount_of_bytes(room->limit).text, cause.text, amount_of_bytes(figure(room->group, "bytes")).text,
+                    is_names ? "name service" : "MQTT broker", figure_text(room->group, .name),
+                    amount_of_bytes(room->limit).text, cause.text, amount_of_bytes(figure(room->group, .bytes)).text,
                     contents_of(room->group).text, room->full ? "" : "at the limit ",
                     is_names ? "etcd's puts get \"database space exceeded\""
                              : "new messages and sessions get \"Quota exceeded\"",
@@ -479,7 +475,7 @@ static void add_full_service(const struct exam *exam, const struct service_room 
     if (room->by_maxmemory)
         remedy_higher_maxmemory(advice, room->limit);
     else
-        remedy_more_memory(advice, 2 * most_data(exam->nodes), 2 * figure_or(room->node, "service_bytes", room->bytes),
+        remedy_more_memory(advice, 2 * most_data(exam->nodes), 2 * figure_or(room->node, .service_bytes, room->bytes),
                            NULL);
 }
 
@@ -487,16 +483,16 @@ static void add_backlog(const struct exam *exam, const struct service_room *room
 {
     struct advice advice = {
         exam, finding_add(
-                  exam, FINDING_MQTT_BACKLOG, figure_id(room->node, "node"),
+                  exam, FINDING_MQTT_BACKLOG, figure_id(room->node, .node),
                   "queued messages take %s of the %s that the MQTT broker has room for, and publishers are refused "
                   "when that is full%s\nLet these clients read their messages, or end the sessions that are no longer "
                   "used with lockstep mqtt end. If messages may be dropped instead, set --mqtt-queue-max or "
                   "--mqtt-session-expiry-max.",
                   amount_of_bytes(queued_bytes(room->group)).text, amount_of_bytes(room->limit).text,
                   largest_queues(room->group).text)};
-    FOR_EACH (queue, figure_at(room->group, "large_queues")) {
-        const char *client = figure_text(queue, "client");
-        if (!figure_holds(queue, "away") || figure(queue, "bytes") < BACKLOG * queued_bytes(room->group) ||
+    FOR_EACH (queue, figure_list(room->group, .large_queues)) {
+        const char *client = figure_text(queue, .client);
+        if (!figure_holds(queue, .away) || figure(queue, .bytes) < BACKLOG * queued_bytes(room->group) ||
             strncmp(client, "route ", strlen("route ")) == 0)
             continue;
         remedy_begin(advice, "If %s will not return, and its messages may be deleted", shell_word(client).text);
@@ -510,7 +506,7 @@ static void look_at_room_of_service(const struct exam *exam, const json_t *group
     struct service_room worst = {.node = NULL}, least = {.node = NULL};
     FOR_EACH (node, exam->nodes) {
         const json_t *own = group_at(node, group);
-        if (!figure_holds(own, "member") || !runs_service(own))
+        if (!figure_holds(own, .member) || !runs_service(own))
             continue;
         const struct service_room room = room_at(node, own);
         if (is_tight(&room) && (worst.node == NULL || room.limit < worst.limit))
@@ -528,12 +524,12 @@ static void look_at_room_of_service(const struct exam *exam, const json_t *group
 
 static void look_at_suspended(const struct exam *exam, const json_t *node, uint32_t id)
 {
-    const json_t *groups = figure_at(node, "suspended_groups");
+    const json_t *groups = figure_at(node, .suspended_groups);
     if (json_array_size(groups) == 0)
         return;
-    double bytes = figure_or(node, "info.used_memory_dataset", 0);
+    double bytes = figure_or(node, .info.used_memory_dataset, 0);
     FOR_EACH (group, groups)
-        bytes += figure(group, "bytes");
+        bytes += figure(group, .bytes);
     struct advice advice = {
         exam, finding_add(exam, FINDING_MEMORY_FULL, id,
                           "node %u has too little memory for its data of at least %s, and has suspended its member "
@@ -556,7 +552,7 @@ static uint64_t memory_with_twice_the_margin(uint64_t bytes)
 
 static void look_at_memory_for_clients(const struct exam *exam, const json_t *node, uint32_t id)
 {
-    double bytes = figure(node, "full_client_memory_bytes");
+    double bytes = figure(node, .full_client_memory_bytes);
     if (!(bytes > 0))
         return;
     struct advice advice = {
@@ -576,13 +572,13 @@ void findings_of_memory(const struct exam *exam)
 {
     look_at_limits_of_down(exam);
     FOR_EACH (node, exam->nodes) {
-        look_at_memory_for_clients(exam, node, figure_id(node, "node"));
+        look_at_memory_for_clients(exam, node, figure_id(node, .node));
         if (!holds_data(node))
             continue;
-        look_at_suspended(exam, node, figure_id(node, "node"));
-        look_at_memory_limit(exam, node, figure_id(node, "node"));
-        look_at_memory_used(exam, node, figure_id(node, "node"));
-        look_at_memory_of_others(exam, node, figure_id(node, "node"));
+        look_at_suspended(exam, node, figure_id(node, .node));
+        look_at_memory_limit(exam, node, figure_id(node, .node));
+        look_at_memory_used(exam, node, figure_id(node, .node));
+        look_at_memory_of_others(exam, node, figure_id(node, .node));
     }
     look_at_full_groups(exam);
     FOR_EACH (group, exam->groups)

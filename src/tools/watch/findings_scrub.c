@@ -7,19 +7,19 @@
 static const char *latest_report(const json_t *node, const char *news, const char *other_news, double after)
 {
     const char *text = NULL;
-    FOR_EACH (report, figure_at(node, "scrub.reports")) {
-        bool fits = strcmp(figure_text(report, "news"), news) == 0 ||
-                    strcmp(figure_text(report, "news"), other_news) == 0;
-        if (fits && figure(report, "number") > after)
-            text = figure_text(report, "text");
+    FOR_EACH (report, figure_list(node, .scrub.reports)) {
+        bool fits = strcmp(figure_text(report, .news), news) == 0 ||
+                    strcmp(figure_text(report, .news), other_news) == 0;
+        if (fits && figure(report, .number) > after)
+            text = figure_text(report, .text);
     }
     return text;
 }
 
 static void look_at_data(const struct exam *exam, const json_t *node, uint32_t id)
 {
-    bool is_outvoted = figure_holds(node, "scrub.groups_outvoted");
-    if (!is_outvoted && !figure_holds(node, "scrub.groups_disputed"))
+    bool is_outvoted = figure_holds(node, .scrub.groups_outvoted);
+    if (!is_outvoted && !figure_holds(node, .scrub.groups_disputed))
         return;
     const char *text = latest_report(node, is_outvoted ? "outvoted" : "disputed", "", 0);
     json_t *finding = finding_add(
@@ -38,8 +38,8 @@ static void look_at_data(const struct exam *exam, const json_t *node, uint32_t i
 /* What was mended stays a finding until the operator has run a pass, and so has seen it. */
 static void look_at_damage(const struct exam *exam, const json_t *node, uint32_t id)
 {
-    bool is_unrepaired = figure_holds(node, "scrub.unrepaired");
-    double seen = is_unrepaired ? 0 : figure(node, "scrub.last_report_seen");
+    bool is_unrepaired = figure_holds(node, .scrub.unrepaired);
+    double seen = is_unrepaired ? 0 : figure(node, .scrub.last_report_seen);
     const char *text = latest_report(node, "damaged", is_unrepaired ? "" : "refilled", seen);
     if (text == NULL && !is_unrepaired)
         return;
@@ -57,7 +57,7 @@ static void look_at_damage(const struct exam *exam, const json_t *node, uint32_t
 void findings_of_scrubbing(const struct exam *exam)
 {
     FOR_EACH (node, exam->nodes) {
-        look_at_data(exam, node, figure_id(node, "node"));
-        look_at_damage(exam, node, figure_id(node, "node"));
+        look_at_data(exam, node, figure_id(node, .node));
+        look_at_damage(exam, node, figure_id(node, .node));
     }
 }

@@ -14,8 +14,8 @@ static struct phrase as_milliseconds(double us)
 
 static void look_at_request_timeout(const struct exam *exam, const json_t *node, uint32_t id)
 {
-    double election_us = figure(node, "settings.election_timeout_us");
-    double request_us = figure(node, "settings.request_timeout_us");
+    double election_us = figure(node, .settings.election_timeout_us);
+    double request_us = figure(node, .settings.request_timeout_us);
     if (!(request_us < 2 * election_us))
         return;
     struct advice advice = {
@@ -31,24 +31,24 @@ static void look_at_request_timeout(const struct exam *exam, const json_t *node,
 
 static void look_at_election_timeout(const struct exam *exam, const json_t *node, uint32_t id)
 {
-    double election_us = figure(node, "settings.election_timeout_us");
+    double election_us = figure(node, .settings.election_timeout_us);
     const json_t *slowest = node;
     FOR_EACH (other, exam->nodes)
-        if (!figure_holds(other, "gateway") &&
-            figure(other, "settings.heartbeat_us") > figure(slowest, "settings.heartbeat_us"))
+        if (!figure_holds(other, .gateway) &&
+            figure(other, .settings.heartbeat_us) > figure(slowest, .settings.heartbeat_us))
             slowest = other;
-    double heartbeat_us = figure(slowest, "settings.heartbeat_us");
-    if (figure_holds(node, "gateway") || !(election_us < 2 * heartbeat_us))
+    double heartbeat_us = figure(slowest, .settings.heartbeat_us);
+    if (figure_holds(node, .gateway) || !(election_us < 2 * heartbeat_us))
         return;
     struct advice advice = {
         exam,
         finding_add(exam, FINDING_ELECTION_TIMEOUT, id,
                     "election-timeout of node %u is %s, but the heartbeat of node %u is %s: as a leader that one "
                     "is taken for dead\nGive all nodes the same --heartbeat and --election-timeout.",
-                    id, amount_of_us(election_us).text, figure_id(slowest, "node"), amount_of_us(heartbeat_us).text)};
-    remedy_begin(advice, "To give node %u the timing of node %u", figure_id(slowest, "node"), id);
+                    id, amount_of_us(election_us).text, figure_id(slowest, .node), amount_of_us(heartbeat_us).text)};
+    remedy_begin(advice, "To give node %u the timing of node %u", figure_id(slowest, .node), id);
     step_restart(advice, slowest,
-                 SETTINGS("heartbeat", as_milliseconds(figure(node, "settings.heartbeat_us")).text, "election-timeout",
+                 SETTINGS("heartbeat", as_milliseconds(figure(node, .settings.heartbeat_us)).text, "election-timeout",
                           as_milliseconds(election_us).text));
 }
 
@@ -75,14 +75,14 @@ static void look_at_ignored_options(const struct exam *exam, const json_t *node,
     const char *flags[2 * FLAGS_MAX + 1] = {NULL};
     size_t flag_count = 0;
     struct phrase list = {""};
-    FOR_EACH (option, figure_at(node, "ignored_options")) {
-        const char *name = figure_text(option, "name"), *kept = figure_text(option, "cluster_value");
+    FOR_EACH (option, figure_list(node, .ignored_options)) {
+        const char *name = figure_text(option, .name), *kept = figure_text(option, .cluster_value);
         if (strcmp(name, "users") == 0) {
             add_users_ignored(exam, node, id);
             continue;
         }
         phrase_add(&list, "%s%s is %s, not %s", list.text[0] != '\0' ? "; " : "", name, kept,
-                   figure_text(option, "value"));
+                   figure_text(option, .value));
         if (is_flag(name) && flag_count < FLAGS_MAX) {
             flags[2 * flag_count] = name;
             flags[2 * flag_count++ + 1] = kept;
@@ -104,7 +104,7 @@ static void look_at_ignored_options(const struct exam *exam, const json_t *node,
 
 static void look_at_clients(const struct exam *exam, const json_t *node, uint32_t id)
 {
-    double clients = figure(node, "info.connected_clients"), clients_max = figure(node, "info.maxclients");
+    double clients = figure(node, .info.connected_clients), clients_max = figure(node, .info.maxclients);
     if (!(clients > FINDING_NEARLY * clients_max))
         return;
     struct advice advice = {
@@ -118,7 +118,7 @@ static void look_at_clients(const struct exam *exam, const json_t *node, uint32_
 
 static void look_at_recording(const struct exam *exam, const json_t *node, uint32_t id)
 {
-    if (!figure_holds(node, "settings.record"))
+    if (!figure_holds(node, .settings.record))
         return;
     struct advice advice = {
         exam,
@@ -131,8 +131,8 @@ static void look_at_recording(const struct exam *exam, const json_t *node, uint3
 /* One finding for each group, however many nodes and fronts need its name. */
 static void look_at_fronts(const struct exam *exam, const json_t *node, uint32_t id, json_t *told)
 {
-    FOR_EACH (front, figure_at(node, "fronts")) {
-        const char *group = figure_text(front, "name_taken");
+    FOR_EACH (front, figure_list(node, .fronts)) {
+        const char *group = figure_text(front, .name_taken);
         if (group[0] == '\0' || json_object_get(told, group) != NULL)
             continue;
         json_object_set_new(told, group, json_true());
@@ -140,7 +140,7 @@ static void look_at_fronts(const struct exam *exam, const json_t *node, uint32_t
             exam, finding_add(exam, FINDING_NAME_TAKEN, id,
                               "node %u cannot serve %s, because the group %s runs another service\n"
                               "Move that group's keys away and drop it. The node then creates the right group.",
-                              id, figure_text(front, "name"), group)};
+                              id, figure_text(front, .name), group)};
         remedy_begin(advice, "If all data that is still in the group %s may be deleted", group);
         step_redis(advice, node, phrase_of("GROUP.DROP %s", shell_word(group).text).text);
     }
@@ -149,21 +149,21 @@ static void look_at_fronts(const struct exam *exam, const json_t *node, uint32_t
 static const json_t *find_named(const json_t *array, const char *name)
 {
     FOR_EACH (item, array)
-        if (strcmp(figure_text(item, "name"), name) == 0)
+        if (strcmp(figure_text(item, .name), name) == 0)
             return item;
     return NULL;
 }
 
 static bool has_names(const json_t *node)
 {
-    return holds_data(node) && find_named(figure_at(node, "groups"), "names") != NULL;
+    return holds_data(node) && find_named(figure_at(node, .groups), "names") != NULL;
 }
 
 /* DNS answers only from the node's own copy. While no node has one, the group is being created or is down. */
 static void look_at_dns(const struct exam *exam, const json_t *node, uint32_t id)
 {
-    const json_t *front = find_named(figure_at(node, "fronts"), "dns");
-    if (front == NULL || figure_at(front, "name_taken") != NULL || has_names(node))
+    const json_t *front = find_named(figure_at(node, .fronts), "dns");
+    if (front == NULL || figure_at(front, .name_taken) != NULL || has_names(node))
         return;
     bool exists = false;
     FOR_EACH (other, exam->nodes)
@@ -183,8 +183,8 @@ void findings_of_settings(const struct exam *exam)
 {
     json_t *told = json_object();
     FOR_EACH (node, exam->nodes) {
-        uint32_t id = figure_id(node, "node");
-        if (json_array_size(figure_at(node, "peers")) > 0) {
+        uint32_t id = figure_id(node, .node);
+        if (json_array_size(figure_list(node, .peers)) > 0) {
             look_at_request_timeout(exam, node, id);
             look_at_election_timeout(exam, node, id);
         }

@@ -14,25 +14,25 @@ enum { CROSSINGS_A_MINUTE_MIN = 60, OWN_CROSSINGS_PARTS = 10 };
 /* The shard of a prefix never splits, so it must fit into each of its members. */
 static void look_at_prefix(const struct exam *exam, const json_t *balancer, const json_t *shard)
 {
-    const char *prefix = figure_text(shard, "prefix");
+    const char *prefix = figure_text(shard, .prefix);
     double least = INFINITY;
     uint32_t smallest = 0;
-    FOR_EACH (id, figure_at(shard, "members")) {
-        double capacity = figure(figure_find(figure_at(balancer, "nodes"), "node", id_in(id)), "capacity");
+    FOR_EACH (id, figure_list(shard, .shard_row->members)) {
+        double capacity = figure(figure_find(figure_list(balancer, .nodes), .node, id_in(id)), .capacity);
         if (capacity > 0 && capacity < least) {
             least = capacity;
             smallest = id_in(id);
         }
     }
-    if (prefix[0] == '\0' || !(figure(shard, "bytes") > least / TOGETHER_PARTS))
+    if (prefix[0] == '\0' || !(figure(shard, .bytes) > least / TOGETHER_PARTS))
         return;
     struct advice advice = {
         exam,
         finding_add(exam, FINDING_LARGE_PREFIX, smallest,
                     "the keys with the prefix %s take %s of the %s that node %u has for data\n"
                     "They are kept together in %s, which cannot split. Delete some, or give its members more memory.",
-                    prefix, amount_of_bytes(figure(shard, "bytes")).text, amount_of_bytes(least).text, smallest,
-                    figure_text(shard, "name"))};
+                    prefix, amount_of_bytes(figure(shard, .bytes)).text, amount_of_bytes(least).text, smallest,
+                    figure_text(shard, .name))};
     remedy_begin(advice, "If they need not be in one shard");
     step_lockstep_on(advice, "shard apart", prefix);
 }
@@ -47,7 +47,7 @@ static bool has_beginning(const char *text, const char *beginning)
 static bool is_within_any(const char *prefix, const json_t *entries)
 {
     FOR_EACH (entry, entries)
-        if (has_beginning(prefix, figure_text(entry, "prefix")))
+        if (has_beginning(prefix, figure_text(entry, .prefix)))
             return true;
     return false;
 }
@@ -57,11 +57,11 @@ static json_t *kept_prefixes(const struct exam *exam)
 {
     json_t *kept = json_array();
     FOR_EACH (shard, shards_listed(exam->nodes))
-        if (figure_text(shard, "prefix")[0] != '\0')
+        if (figure_text(shard, .prefix)[0] != '\0')
             json_array_append(kept, shard);
     FOR_EACH (node, exam->nodes)
-        FOR_EACH (pending, figure_at(node, "pending_prefixes"))
-            if (!is_within_any(figure_text(pending, "prefix"), kept))
+        FOR_EACH (pending, figure_list(node, .pending_prefixes))
+            if (!is_within_any(figure_text(pending, .prefix), kept))
                 json_array_append(kept, pending);
     return kept;
 }
@@ -71,12 +71,12 @@ static json_t *crossings_of(const struct exam *exam, const json_t *kept)
 {
     json_t *sums = json_object();
     FOR_EACH (node, exam->nodes)
-        FOR_EACH (entry, figure_at(node, "crossing_prefixes")) {
-            const char *prefix = figure_text(entry, "prefix");
-            if (figure(entry, "last_minute") > 0 && !is_within_any(prefix, kept))
+        FOR_EACH (entry, figure_list(node, .crossing_prefixes)) {
+            const char *prefix = figure_text(entry, .prefix);
+            if (figure(entry, .last_minute) > 0 && !is_within_any(prefix, kept))
                 json_object_set_new(
                     sums, prefix,
-                    json_real(json_number_value(json_object_get(sums, prefix)) + figure(entry, "last_minute")));
+                    json_real(json_number_value(json_object_get(sums, prefix)) + figure(entry, .last_minute)));
         }
     return sums;
 }
@@ -114,8 +114,8 @@ static void name_crossing(const struct exam *exam, const json_t *kept, const cha
                           prefix, crossings)};
     remedy_begin(advice, "If one shard can hold and serve all those keys");
     FOR_EACH (entry, kept) /* no prefix that is kept together may begin with another */
-        if (has_beginning(figure_text(entry, "prefix"), prefix))
-            step_lockstep_on(advice, "shard apart", figure_text(entry, "prefix"));
+        if (has_beginning(figure_text(entry, .prefix), prefix))
+            step_lockstep_on(advice, "shard apart", figure_text(entry, .prefix));
     step_lockstep_on(advice, "shard together", prefix);
 }
 

@@ -3,10 +3,10 @@
 
 static void count_crossings(json_t *nodes, uint32_t id, const char *prefix, int last_minute)
 {
-    json_t *node = figure_find(nodes, "node", id);
-    if (figure_at(node, "crossing_prefixes") == NULL)
+    json_t *node = figure_find(nodes, .node, id);
+    if (figure_at(node, .crossing_prefixes) == NULL)
         json_object_set_new(node, "crossing_prefixes", json_array());
-    json_array_append_new(figure_at(node, "crossing_prefixes"),
+    json_array_append_new(figure_at(node, .crossing_prefixes),
                           json_pack("{s:s, s:i, s:i}", "prefix", prefix, "uses", 1000000, "last_minute", last_minute));
 }
 

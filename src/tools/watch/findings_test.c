@@ -6,7 +6,7 @@ static bool finds(const json_t *node, const char *name)
     json_t *nodes = json_pack("[O]", node), *findings = findings_of(nodes);
     bool found = false;
     FOR_EACH (finding, findings)
-        found |= strcmp(figure_text(finding, "name"), name) == 0;
+        found |= strcmp(figure_text(finding, .name), name) == 0;
     json_decref(findings);
     json_decref(nodes);
     return found;
@@ -80,8 +80,8 @@ static void a_short_table_has_the_changing_and_the_busiest_shards(void **state)
 static void assert_shard(const json_t *nodes, const char *state, uint32_t leader)
 {
     json_t *rows = shard_rows_of(nodes);
-    assert_string_equal(figure_text(json_array_get(rows, 0), "state"), state);
-    assert_int_equal(figure_id(json_array_get(rows, 0), "leader"), leader);
+    assert_string_equal(figure_text(json_array_get(rows, 0), .state), state);
+    assert_int_equal(figure_id(json_array_get(rows, 0), .leader), leader);
     json_decref(rows);
 }
 
@@ -93,11 +93,11 @@ static void a_shard_has_no_leader_that_only_a_bystander_remembers(void **state)
     tell(nodes, 4,
          "{\"shards\":[{\"group\":1,\"state\":\"ok\",\"leader\":1,\"members\":[1,2,3]}],"
          "\"balancer\":{\"nodes\":[{\"node\":1,\"state\":\"up\"}]}}");
-    json_object_set_new(json_array_get(figure_at(json_array_get(nodes, 3), "groups"), 0), "applied", json_integer(1));
+    json_object_set_new(json_array_get(figure_list(json_array_get(nodes, 3), .groups), 0), "applied", json_integer(1));
     assert_shard(nodes, "ok", 1);
     take_down(nodes, 1);
     take_down(nodes, 2);
-    json_t *last = json_array_get(figure_at(json_array_get(nodes, 2), "groups"), 1);
+    json_t *last = json_array_get(figure_list(json_array_get(nodes, 2), .groups), 1);
     json_object_set_new(last, "leader", json_integer(3));
     assert_shard(nodes, "degraded", 3);
     json_object_set_new(last, "leader", json_integer(0));
@@ -105,7 +105,7 @@ static void a_shard_has_no_leader_that_only_a_bystander_remembers(void **state)
     take_down(nodes, 3);
     assert_shard(nodes, "leaderless", 0);
     json_t *balancer = shard_balancer_of(nodes);
-    assert_string_equal(figure_text(json_array_get(figure_at(balancer, "nodes"), 0), "state"), "no answer");
+    assert_string_equal(figure_text(json_array_get(figure_list(balancer, .nodes), 0), .state), "no answer");
     json_decref(balancer);
     json_decref(nodes);
 }
@@ -114,7 +114,7 @@ static void the_maxmemory_of_a_start_limits_the_names(void **state)
 {
     (void)state;
     json_t *nodes = cluster_of(3, "[1,2,3]");
-    json_t *group = json_array_get(figure_at(figure_find(nodes, "node", 3), "groups"), 0);
+    json_t *group = json_array_get(figure_list(figure_find(nodes, .node, 3), .groups), 0);
     json_object_update_new(group, json_pack("{sisisi}", "maxmemory", 4096, "limit_bytes", 100000000, "bytes", 100));
     assert_false(advises(nodes, "memory-"));
     json_object_set_new(group, "service", json_string("names"));
@@ -130,7 +130,7 @@ static void the_maxmemory_of_a_start_limits_the_names(void **state)
 
 static void tell_group(json_t *nodes, uint32_t id, uint32_t number, const char *figures)
 {
-    json_t *group = figure_find(figure_at(figure_find(nodes, "node", id), "groups"), "group", number);
+    json_t *group = figure_find(figure_list(figure_find(nodes, .node, id), .groups), .group, number);
     assert_int_equal(json_object_update_new(group, json_loads(figures, 0, NULL)), 0);
 }
 
@@ -203,7 +203,7 @@ static void a_node_that_is_down_still_limits_its_group(void **state)
     take_down(nodes, 3);
     for (uint32_t id = 2; id >= 1; id--) {
         assert_false(advises(nodes, "memory-"));
-        group = json_array_get(figure_at(figure_find(nodes, "node", id), "groups"), 0);
+        group = json_array_get(figure_list(figure_find(nodes, .node, id), .groups), 0);
         json_object_update_new(group, json_pack("{sisisi}", "bytes", 990, "bytes_max", 1000, "own_bytes_max", 4000));
     }
     assert_true(advises(nodes, "memory-full") && advises(nodes, "node 3 still limits group g0"));
@@ -259,9 +259,9 @@ static void hearsay_does_not_keep_a_dead_node_connected(void **state)
     json_t *nodes = cluster_of(5, "[1,2,3]");
     take_down(nodes, 4);
     take_down(nodes, 5);
-    json_t *peers = figure_at(json_array_get(nodes, 0), "peers");
-    json_object_update_new(figure_find(peers, "node", 5), json_pack("{s:b, s:b}", "connected", true, "dormant", true));
-    json_object_set_new(figure_find(peers, "node", 4), "connected", json_true());
+    json_t *peers = figure_at(json_array_get(nodes, 0), .peers);
+    json_object_update_new(figure_find(peers, .node, 5), json_pack("{s:b, s:b}", "connected", true, "dormant", true));
+    json_object_set_new(figure_find(peers, .node, 4), "connected", json_true());
     assert_true(advises(nodes, "node 5 is connected to the others")); /* it may be to node 4 */
     take_down(nodes, 4);
     assert_true(advises(nodes, "node 5 is down"));
@@ -332,7 +332,7 @@ static void no_node_is_replaced_for_the_link_of_a_gateway(void **state)
 {
     (void)state;
     json_t *nodes = cluster_of(4, "[1,2,3]");
-    json_object_del(figure_find(figure_at(json_array_get(nodes, 3), "peers"), "node", 2), "connected");
+    json_object_del(figure_find(figure_list(json_array_get(nodes, 3), .peers), .node, 2), "connected");
     assert_true(advises(nodes, "If the network of node 2") && advises(nodes, "If the network of node 4"));
     tell(nodes, 4, "{\"gateway\": true}");
     assert_true(advises(nodes, "between nodes 4 and 2"));
@@ -345,7 +345,7 @@ static void a_node_that_refuses_connections_is_not_started_again(void **state)
     (void)state;
     json_t *nodes = cluster_of(3, "[1,2,3]");
     take_down(nodes, 3);
-    json_t *peer = figure_find(figure_at(json_array_get(nodes, 0), "peers"), "node", 3);
+    json_t *peer = figure_find(figure_list(json_array_get(nodes, 0), .peers), .node, 3);
     json_object_set_new(peer, "trouble", json_string("cannot connect to node 3: Connection refused"));
     assert_true(advises(nodes, "Start it again"));
     json_object_set_new(peer, "trouble", json_string("refused the connection with node 3: it takes TLS only"));
@@ -368,7 +368,7 @@ static void a_refilled_member_has_no_vote_in_this_view(void **state)
     assert_true(advises(nodes, "leader transfer --group g0"));
     assert_false(can_stop(nodes, 2));
     assert_true(can_stop(nodes, 1) && can_stop(nodes, 3));
-    assert_false(finds(figure_find(nodes, "node", 3), "no-vote")); /* it is ready */
+    assert_false(finds(figure_find(nodes, .node, 3), "no-vote")); /* it is ready */
     take_down(nodes, 2);
     assert_false(advises(nodes, "no-quorum"));
     json_decref(nodes);
@@ -392,7 +392,7 @@ static void a_suspended_member_is_named_and_not_taken_for_lost(void **state)
     (void)state;
     json_t *nodes = cluster_of(3, "[1, 2, 3]");
     add_group(nodes, 1, "[2, 3]");
-    json_array_remove(figure_at(figure_find(nodes, "node", 3), "groups"), 1);
+    json_array_remove(figure_at(figure_find(nodes, .node, 3), .groups), 1);
     assert_true(advises(nodes, "lost for good"));
     tell(nodes, 3, "{\"suspended_groups\": [{\"name\": \"g1\", \"group\": 1, \"bytes\": 402653184}]}");
     assert_true(advises(nodes, "has suspended its member of group g1") && advises(nodes, "1024mb"));

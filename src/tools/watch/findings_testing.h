@@ -47,7 +47,7 @@ static inline void add_group(json_t *nodes, int number, const char *members)
         json_t *group = group_of(number, true, 1);
         json_object_set(group, "member_ids", ids);
         json_object_set_new(group, "name", json_sprintf("g%d", number));
-        json_array_append_new(figure_at(figure_find(nodes, "node", id_in(id)), "groups"), group);
+        json_array_append_new(figure_at(figure_find(nodes, .node, id_in(id)), .groups), group);
     }
     json_decref(ids);
 }
@@ -66,20 +66,20 @@ static inline json_t *cluster_of(int count, const char *members)
     }
     add_group(nodes, 0, members);
     FOR_EACH (node, nodes)
-        json_object_set_new(json_array_get(figure_at(node, "groups"), 0), "k", json_integer(1));
+        json_object_set_new(json_array_get(figure_list(node, .groups), 0), "k", json_integer(1));
     return nodes;
 }
 
 static inline void tell(json_t *nodes, uint32_t id, const char *figures)
 {
-    assert_int_equal(json_object_update_new(figure_find(nodes, "node", id), json_loads(figures, 0, NULL)), 0);
+    assert_int_equal(json_object_update_new(figure_find(nodes, .node, id), json_loads(figures, 0, NULL)), 0);
 }
 
 static inline void take_down(json_t *nodes, uint32_t id)
 {
     json_array_set_new(nodes, id - 1, json_pack("{s:i, s:s}", "node", (int)id, "silent", "refused"));
     FOR_EACH (node, nodes)
-        json_object_del(figure_find(figure_at(node, "peers"), "node", id), "connected");
+        json_object_del(figure_find(figure_list(node, .peers), .node, id), "connected");
 }
 
 static inline bool advises(const json_t *nodes, const char *words)

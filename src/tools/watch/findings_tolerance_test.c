@@ -3,7 +3,7 @@
 
 static json_t *own_group(const json_t *nodes, uint32_t id, uint32_t number)
 {
-    return figure_find(figure_at(figure_find(nodes, "node", id), "groups"), "group", number);
+    return figure_find(figure_list(figure_find(nodes, .node, id), .groups), .group, number);
 }
 
 /* One letter for each node, and a space for none. */
@@ -42,7 +42,7 @@ static void missing_copies_are_reported(void **state)
 {
     (void)state;
     json_t *nodes = sharded_cluster();
-    json_object_set_new(figure_at(json_array_get(nodes, 0), "balancer"), "copies", json_integer(5));
+    json_object_set_new(figure_at(json_array_get(nodes, 0), .balancer), "copies", json_integer(5));
     assert_true(advises(nodes, "fewer than 5 copies of group g1") && advises(nodes, "shard set copies 3"));
     json_decref(nodes);
 }
@@ -61,7 +61,7 @@ static void so_is_a_shard_that_is_degraded_for_no_other_reason(void **state)
 static bool is_shown_as(const json_t *nodes, const char *state)
 {
     json_t *rows = shard_rows_of(nodes);
-    bool is_so = strcmp(figure_text(json_array_get(rows, 0), "state"), state) == 0;
+    bool is_so = strcmp(figure_text(json_array_get(rows, 0), .state), state) == 0;
     json_decref(rows);
     return is_so;
 }

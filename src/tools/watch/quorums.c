@@ -10,22 +10,22 @@
 
 const json_t *group_at(const json_t *node, const json_t *group)
 {
-    return figure_holds(node, "gateway") ? NULL
-                                         : figure_find(figure_at(node, "groups"), "group", figure_id(group, "group"));
+    return figure_holds(node, .gateway) ? NULL
+                                        : figure_find(figure_list(node, .groups), .group, figure_id(group, .group));
 }
 
 static bool is_newer(const json_t *group, const json_t *other)
 {
-    uint32_t instance = figure_id(group, "instance"), other_instance = figure_id(other, "instance");
-    return instance != other_instance ? instance > other_instance : figure(group, "commit") > figure(other, "commit");
+    uint32_t instance = figure_id(group, .instance), other_instance = figure_id(other, .instance);
+    return instance != other_instance ? instance > other_instance : figure(group, .commit) > figure(other, .commit);
 }
 
 json_t *groups_of(const json_t *nodes)
 {
     json_t *groups = json_array();
     FOR_EACH (node, nodes)
-        FOR_EACH (group, figure_holds(node, "gateway") ? NULL : figure_at(node, "groups")) {
-            if (figure_find(groups, "group", figure_id(group, "group")) != NULL)
+        FOR_EACH (group, figure_holds(node, .gateway) ? NULL : figure_at(node, .groups)) {
+            if (figure_find(groups, .group, figure_id(group, .group)) != NULL)
                 continue;
             const json_t *newest = group;
             FOR_EACH (other, nodes)
@@ -46,50 +46,50 @@ bool ids_have(const json_t *ids, uint32_t id)
 
 uint32_t group_quorum(const json_t *group)
 {
-    const struct protocol *protocol = protocol_find(figure_text(group, "protocol"));
+    const struct protocol *protocol = protocol_find(figure_text(group, .protocol));
     if (protocol == NULL || protocol->traits.quorum == NULL)
         return 0;
-    uint32_t members = figure_id(group, "members"), listed = (uint32_t)json_array_size(figure_at(group, "member_ids"));
-    if (figure_at(group, "k") != NULL)
-        return protocol->traits.quorum(listed, figure_id(group, "k"));
+    uint32_t members = figure_id(group, .members), listed = (uint32_t)json_array_size(figure_list(group, .member_ids));
+    if (figure_at(group, .k) != NULL)
+        return protocol->traits.quorum(listed, figure_id(group, .k));
     /* The highest k needs the largest quorum, so it is the safe guess for a node that does not tell its own. */
     return protocol->traits.quorum(members, protocol_faults_masked(protocol, members));
 }
 
 bool member_is_suspended(const json_t *node, const json_t *group)
 {
-    return figure_find(figure_at(node, "suspended_groups"), "group", figure_id(group, "group")) != NULL;
+    return figure_find(figure_list(node, .suspended_groups), .group, figure_id(group, .group)) != NULL;
 }
 
 const char *member_defect(const json_t *node, const json_t *group)
 {
     const json_t *own = group_at(node, group);
     if (!survey_answered(node))
-        return figure_at(node, "foreign") != NULL ? "belongs to another cluster" : "does not answer";
+        return figure_at(node, .foreign) != NULL ? "belongs to another cluster" : "does not answer";
     if (disk_is_full(node))
         return "has a full disk";
     if (disk_is_stalled(node))
         return "has a stalled disk";
     if (member_is_suspended(node, group))
         return "has too little memory";
-    if (own == NULL || !figure_holds(own, "voter") || figure_holds(own, "doubts"))
+    if (own == NULL || !figure_holds(own, .voter) || figure_holds(own, .doubts))
         return "does not vote";
     return NULL;
 }
 
 bool member_awaits_view(const json_t *own)
 {
-    return strcmp(figure_text(own, "role"), "refilled") == 0;
+    return strcmp(figure_text(own, .role), "refilled") == 0;
 }
 
 bool node_is_empty(const json_t *node)
 {
-    return strcmp(figure_text(json_array_get(figure_at(node, "groups"), 0), "role"), "waiting") == 0;
+    return strcmp(figure_text(json_array_get(figure_list(node, .groups), 0), .role), "waiting") == 0;
 }
 
 static bool hears(const json_t *node, const json_t *other)
 {
-    return node != other && node_hears(node, figure_id(other, "node"));
+    return node != other && node_hears(node, figure_id(other, .node));
 }
 
 bool nodes_linked(const json_t *node, const json_t *other)
@@ -99,10 +99,10 @@ bool nodes_linked(const json_t *node, const json_t *other)
 
 static uint32_t linked_with(const json_t *nodes, const json_t *ids, const json_t *id)
 {
-    const json_t *node = figure_find(nodes, "node", id_in(id));
+    const json_t *node = figure_find(nodes, .node, id_in(id));
     uint32_t count = 1;
     FOR_EACH (other, ids)
-        count += nodes_linked(node, figure_find(nodes, "node", id_in(other)));
+        count += nodes_linked(node, figure_find(nodes, .node, id_in(other)));
     return count;
 }
 

@@ -12,13 +12,6 @@ const json_t *group_at(const json_t *node, const json_t *group);
  * caller frees it. */
 json_t *groups_of(const json_t *nodes);
 
-/* An element of an array of ids. */
-static inline uint32_t id_in(const json_t *number)
-{
-    double id = json_number_value(number);
-    return id > 0 && id <= UINT32_MAX ? (uint32_t)id : 0;
-}
-
 /* Does an array of numbers, such as a group's "member_ids", contain this id? */
 bool ids_have(const json_t *ids, uint32_t id);
 

@@ -39,13 +39,13 @@ void remedy_begin(struct advice advice, const char *when, ...)
     va_start(arguments, when);
     vsnprintf(text, sizeof text, when, arguments);
     va_end(arguments);
-    json_array_append_new(figure_at(advice.finding, "remedies"),
+    json_array_append_new(figure_at(advice.finding, .remedies),
                           json_pack("{s:o, s:[]}", "when", printable(text, strlen(text)), "steps"));
 }
 
 static json_t *last_remedy(struct advice advice)
 {
-    const json_t *remedies = figure_at(advice.finding, "remedies");
+    const json_t *remedies = figure_at(advice.finding, .remedies);
     return json_array_get(remedies, json_array_size(remedies) - 1);
 }
 
@@ -53,7 +53,7 @@ static json_t *last_remedy(struct advice advice)
 static void remedy_note(struct advice advice, struct phrase sentence)
 {
     json_t *remedy = last_remedy(advice);
-    json_object_set_new(remedy, "when", json_sprintf("%s. %s", figure_text(remedy, "when"), sentence.text));
+    figure_set(remedy, .when, json_sprintf("%s. %s", figure_text(remedy, .when), sentence.text));
 }
 
 void remedy_step(struct advice advice, uint32_t node, const char *command, ...)
@@ -63,12 +63,12 @@ void remedy_step(struct advice advice, uint32_t node, const char *command, ...)
     va_start(arguments, command);
     vsnprintf(text, sizeof text, command, arguments);
     va_end(arguments);
-    json_array_append_new(figure_at(last_remedy(advice), "steps"),
+    json_array_append_new(figure_at(last_remedy(advice), .steps),
                           json_pack("{s:I, s:o}", "node", (json_int_t)node, "command", printable(text, strlen(text))));
     for (size_t i = 0; i < sizeof variables / sizeof variables[0]; i++)
         if (strstr(text, phrase_of("$%s", variables[i].name).text) != NULL ||
             strstr(text, phrase_of("${%s", variables[i].name).text) != NULL)
-            json_object_set_new(figure_at(advice.finding, "variables"), variables[i].name,
+            json_object_set_new(figure_at(advice.finding, .variables), variables[i].name,
                                 json_string(variables[i].meaning));
 }
 
@@ -98,11 +98,11 @@ static struct phrase login_options(void)
 static const char *public_address(const json_t *nodes, const json_t *node)
 {
     FOR_EACH (other, nodes) {
-        const json_t *peer = figure_find(figure_at(other, "peers"), "node", figure_id(node, "node"));
-        if (figure_text(peer, "client_address")[0] != '\0')
-            return figure_text(peer, "client_address");
+        const json_t *peer = figure_find(figure_list(other, .peers), .node, figure_id(node, .node));
+        if (figure_text(peer, .client_address)[0] != '\0')
+            return figure_text(peer, .client_address);
     }
-    return figure_text(node, "address");
+    return figure_text(node, .address);
 }
 
 /* Any one address leads to the whole cluster, so a list ends while the rest of its command still fits into a phrase. */
@@ -116,7 +116,7 @@ static struct phrase live_addresses(const json_t *nodes, uint32_t except)
 {
     struct phrase list = {""};
     FOR_EACH (node, nodes)
-        if (survey_answered(node) && figure_id(node, "node") != except && !figure_holds(node, "gateway"))
+        if (survey_answered(node) && figure_id(node, .node) != except && !figure_holds(node, .gateway))
             add_address(&list, public_address(nodes, node));
     return list;
 }
@@ -126,7 +126,7 @@ static struct phrase lockstep_command(const json_t *nodes, const char *words)
     struct phrase list = {""};
     FOR_EACH (node, nodes)
         if (survey_answered(node))
-            add_address(&list, figure_text(node, "address"));
+            add_address(&list, figure_text(node, .address));
     return phrase_of("lockstep %s -a %s%s", words, shell_word(list.text).text, login_options().text);
 }
 
@@ -147,13 +147,13 @@ void step_cancel(struct advice advice, const json_t *groups)
 {
     size_t planned = 0;
     FOR_EACH (group, advice.exam->groups)
-        planned += json_array_size(figure_at(group, "planned_ids")) > 0;
+        planned += json_array_size(figure_list(group, .planned_ids)) > 0;
     if (planned > 1 && planned == json_array_size(groups)) {
         step_lockstep(advice, "member cancel");
         return;
     }
     FOR_EACH (group, groups)
-        step_lockstep(advice, phrase_of("member cancel --group %s", shell_word(figure_text(group, "name")).text).text);
+        step_lockstep(advice, phrase_of("member cancel --group %s", shell_word(figure_text(group, .name)).text).text);
 }
 
 static struct phrase host_of(const char *address)
@@ -177,7 +177,7 @@ static const char *password_assignment(void)
 
 void step_redis(struct advice advice, const json_t *node, const char *words)
 {
-    const char *address = figure_text(node, "address"), *colon = strrchr(address, ':');
+    const char *address = figure_text(node, .address), *colon = strrchr(address, ':');
     remedy_step(advice, 0, "%sredis-cli -h %s -p %s%s %s", password_assignment(),
                 shell_word(host_of(address).text).text, shell_word(colon != NULL ? colon + 1 : "").text,
                 login_options().text, words);
@@ -188,8 +188,8 @@ void step_redis(struct advice advice, const json_t *node, const char *words)
 static bool others_form_quorum(const struct exam *exam, const json_t *group, uint32_t node)
 {
     json_t *able = json_array();
-    FOR_EACH (id, figure_at(group, "member_ids"))
-        if (id_in(id) != node && member_defect(figure_find(exam->nodes, "node", id_in(id)), group) == NULL)
+    FOR_EACH (id, figure_list(group, .member_ids))
+        if (id_in(id) != node && member_defect(figure_find(exam->nodes, .node, id_in(id)), group) == NULL)
             json_array_append(able, id);
     uint32_t linked = quorum_linked(exam->nodes, able, group_quorum(group));
     json_decref(able);
@@ -204,7 +204,7 @@ static const json_t *groups_needing(const struct exam *exam, uint32_t node)
         return groups;
     groups = json_array();
     FOR_EACH (group, exam->groups)
-        if (ids_have(figure_at(group, "member_ids"), node) && !others_form_quorum(exam, group, node) &&
+        if (ids_have(figure_list(group, .member_ids), node) && !others_form_quorum(exam, group, node) &&
             group_has_quorum(exam->nodes, group))
             json_array_append(groups, group);
     return json_object_set_new(exam->needing, amount_of_count(node).text, groups) == 0 ? groups : NULL;
@@ -224,15 +224,15 @@ static void warn_of_stop(struct advice advice, uint32_t node)
  * is assumed to run like the others, but a gateway is not: the service on its machine may be a member. */
 static const char *service_directory(const json_t *nodes, const json_t *node)
 {
-    FOR_EACH (other, survey_answered(node) || figure_holds(node, "gateway") ? NULL : nodes)
-        if (figure_text(other, "settings.service_directory")[0] != '\0')
+    FOR_EACH (other, survey_answered(node) || figure_holds(node, .gateway) ? NULL : nodes)
+        if (figure_text(other, .settings.service_directory)[0] != '\0')
             node = other;
-    return figure_text(node, "settings.service_directory");
+    return figure_text(node, .settings.service_directory);
 }
 
 static const json_t *node_of(struct advice advice, uint32_t id)
 {
-    return figure_find(advice.exam->nodes, "node", id);
+    return figure_find(advice.exam->nodes, .node, id);
 }
 
 static bool is_service(struct advice advice, const json_t *node)
@@ -266,7 +266,7 @@ static void write_settings(struct advice advice, uint32_t id, const char *const 
 static void run_node(struct advice advice, uint32_t id, const char *const *settings, bool running)
 {
     const json_t *node = node_of(advice, id);
-    if (is_service(advice, node) && !figure_holds(node, "gateway")) {
+    if (is_service(advice, node) && !figure_holds(node, .gateway)) {
         write_settings(advice, id, settings);
         remedy_step(advice, id, "systemctl %s lockstep", running ? "restart" : "start");
         return;
@@ -274,10 +274,10 @@ static void run_node(struct advice advice, uint32_t id, const char *const *setti
     struct phrase options = {""};
     for (; settings != NULL && settings[0] != NULL; settings += 2)
         phrase_add(&options, " --%s %s", settings[0], value_word(settings[1]).text);
-    remedy_step(advice, id, "lockstep %s $OPTIONS%s%s &", figure_holds(node, "gateway") ? "gateway" : "server",
+    remedy_step(advice, id, "lockstep %s $OPTIONS%s%s &", figure_holds(node, .gateway) ? "gateway" : "server",
                 options.text, running ? " --take-over" : "");
-    if (running && figure_holds(node, "pid")) /* the next step must not find the old process */
-        remedy_step(advice, id, "tail --pid=%.0f -f /dev/null", figure(node, "pid"));
+    if (running && figure_holds(node, .pid)) /* the next step must not find the old process */
+        remedy_step(advice, id, "tail --pid=%.0f -f /dev/null", figure(node, .pid));
 }
 
 void step_start(struct advice advice, uint32_t node, const char *const *settings)
@@ -287,7 +287,7 @@ void step_start(struct advice advice, uint32_t node, const char *const *settings
 
 void step_restart(struct advice advice, const json_t *node, const char *const *settings)
 {
-    uint32_t id = figure_id(node, "node");
+    uint32_t id = figure_id(node, .node);
     bool hands_over = survey_answered(node) || is_service(advice, node);
     warn_of_stop(advice, id);
     if (!hands_over)
@@ -299,28 +299,28 @@ void step_set(struct advice advice, const json_t *node, const char *name, const 
 {
     step_redis(advice, node, phrase_of("CONFIG SET %s %s", name, value).text);
     if (is_service(advice, node))
-        write_settings(advice, figure_id(node, "node"), SETTINGS(name, value));
+        write_settings(advice, figure_id(node, .node), SETTINGS(name, value));
 }
 
 static void end_process(struct advice advice, const json_t *node, const char *signal)
 {
-    struct amount pid = figure_holds(node, "pid") ? amount_of_count(figure(node, "pid")) : (struct amount){"$PID"};
-    remedy_step(advice, figure_id(node, "node"), "kill%s %s && tail --pid=%s -f /dev/null", signal, pid.text, pid.text);
+    struct amount pid = figure_holds(node, .pid) ? amount_of_count(figure(node, .pid)) : (struct amount){"$PID"};
+    remedy_step(advice, figure_id(node, .node), "kill%s %s && tail --pid=%s -f /dev/null", signal, pid.text, pid.text);
 }
 
 void step_stop(struct advice advice, const json_t *node)
 {
     if (is_service(advice, node))
-        remedy_step(advice, figure_id(node, "node"), "systemctl stop lockstep");
+        remedy_step(advice, figure_id(node, .node), "systemctl stop lockstep");
     else
         end_process(advice, node, "");
 }
 
 void step_kill(struct advice advice, const json_t *node)
 {
-    warn_of_stop(advice, figure_id(node, "node"));
+    warn_of_stop(advice, figure_id(node, .node));
     if (is_service(advice, node))
-        remedy_step(advice, figure_id(node, "node"), "systemctl kill -s KILL lockstep; systemctl stop lockstep");
+        remedy_step(advice, figure_id(node, .node), "systemctl kill -s KILL lockstep; systemctl stop lockstep");
     else
         end_process(advice, node, " -KILL");
 }
@@ -348,13 +348,13 @@ void remedy_start_down(struct advice advice, const json_t *ids)
 
 bool others_can_refill(const struct exam *exam, uint32_t node)
 {
-    return others_form_quorum(exam, figure_find(exam->groups, "group", 0), node);
+    return others_form_quorum(exam, figure_find(exam->groups, .group, 0), node);
 }
 
 bool others_can_refill_all(const struct exam *exam, uint32_t node)
 {
     FOR_EACH (group, exam->groups)
-        if (ids_have(figure_at(group, "member_ids"), node) && !others_form_quorum(exam, group, node))
+        if (ids_have(figure_list(group, .member_ids), node) && !others_form_quorum(exam, group, node))
             return false;
     return others_can_refill(exam, node);
 }
@@ -364,25 +364,25 @@ static uint32_t unused_id(const json_t *nodes)
 {
     uint32_t id = 0;
     FOR_EACH (node, nodes) {
-        uint32_t highest = figure_id(json_array_get(figure_at(node, "groups"), 0), "highest_id");
+        uint32_t highest = figure_id(json_array_get(figure_list(node, .groups), 0), .highest_id);
         id = highest > id ? highest : id;
-        if (!figure_holds(node, "gateway") && figure_id(node, "node") > id)
-            id = figure_id(node, "node");
+        if (!figure_holds(node, .gateway) && figure_id(node, .node) > id)
+            id = figure_id(node, .node);
     }
     do
         id++;
-    while (figure_find(nodes, "node", id) != NULL);
+    while (figure_find(nodes, .node, id) != NULL);
     return id;
 }
 
 /* What the node says of itself, or else what another node says of it. NULL: it is no replica. */
 static const json_t *replica_figures(const json_t *nodes, uint32_t id)
 {
-    const json_t *told = figure_find(nodes, "node", id);
+    const json_t *told = figure_find(nodes, .node, id);
     FOR_EACH (node, survey_answered(told) ? NULL : nodes)
-        if (!figure_holds(told, "replica"))
-            told = figure_find(figure_at(node, "peers"), "node", id);
-    return figure_holds(told, "replica") ? told : NULL;
+        if (!figure_holds(told, .replica))
+            told = figure_find(figure_list(node, .peers), .node, id);
+    return figure_holds(told, .replica) ? told : NULL;
 }
 
 /* A replica has no place to pass on, so its successor joins as a replica too. */
@@ -398,8 +398,8 @@ void remedy_replace(struct advice advice, uint32_t node, const char *when)
     struct amount id = amount_of_count(fresh);
     const char *settings[11] = {"join", addresses.text, "id", id.text};
     const char *const inherited[][2] = {{"replica", replica != NULL ? "yes" : ""},
-                                        {"site", figure_text(replica, "site")},
-                                        {"replica-groups", figure_text(replica, "follows")}};
+                                        {"site", figure_text(replica, .site)},
+                                        {"replica-groups", figure_text(replica, .follows)}};
     for (size_t i = 0, count = 4; i < sizeof inherited / sizeof inherited[0]; i++) {
         if (inherited[i][1][0] == '\0')
             continue;
@@ -418,7 +418,7 @@ void remedy_replace(struct advice advice, uint32_t node, const char *when)
 /* The packaged service may write only to the directories that its unit names. */
 static void allow_new_directory(struct advice advice, const json_t *node)
 {
-    uint32_t id = figure_id(node, "node");
+    uint32_t id = figure_id(node, .node);
     if (!is_service(advice, node))
         return;
     remedy_step(advice, id, "chown -R lockstep: \"$NEW_DIRECTORY\"; mkdir -p /etc/systemd/system/lockstep.service.d");
@@ -430,9 +430,9 @@ static void allow_new_directory(struct advice advice, const json_t *node)
 
 void remedy_move(struct advice advice, const json_t *node, const char *when)
 {
-    uint32_t id = figure_id(node, "node");
-    const json_t *side = json_array_get(figure_at(node, "mirror"), 0);
-    if (side != NULL && !figure_holds(side, "current")) /* the node runs on its mirror alone */
+    uint32_t id = figure_id(node, .node);
+    const json_t *side = json_array_get(figure_list(node, .mirror), 0);
+    if (side != NULL && !figure_holds(side, .current)) /* the node runs on its mirror alone */
         return;
     remedy_begin(advice, "%s, move the data to another disk", when);
     if (side != NULL)
@@ -449,7 +449,7 @@ void remedy_move(struct advice advice, const json_t *node, const char *when)
 /* Does the node have a mirror, which does not belong to its new directory? Then the remedy says so. */
 static bool leaves_mirror(struct advice advice, const json_t *node)
 {
-    if (figure_at(node, "mirror") == NULL)
+    if (figure_at(node, .mirror) == NULL)
         return false;
     remedy_note(advice, phrase_of("The node starts without its mirror, so give it an empty one afterwards"));
     return true;
@@ -457,7 +457,7 @@ static bool leaves_mirror(struct advice advice, const json_t *node)
 
 void remedy_rebuild(struct advice advice, const json_t *node, const char *when)
 {
-    uint32_t id = figure_id(node, "node");
+    uint32_t id = figure_id(node, .node);
     remedy_begin(advice, "%s, let the node fetch its data from the others, onto another disk", when);
     bool mirrored = leaves_mirror(advice, node); /* that side has the same data, and may be the bad disk */
     step_kill(advice, node);
@@ -469,7 +469,7 @@ void remedy_rebuild(struct advice advice, const json_t *node, const char *when)
 
 static bool has_data(const json_t *node)
 {
-    return survey_answered(node) && !figure_holds(node, "gateway") && !node_is_empty(node);
+    return survey_answered(node) && !figure_holds(node, .gateway) && !node_is_empty(node);
 }
 
 /* A node that could not be examined may have the latest writes, and may go on serving the former cluster. */
@@ -477,9 +477,9 @@ static void warn_of_unexamined(struct advice advice, const json_t *lost)
 {
     json_t *ids = json_array();
     FOR_EACH (node, advice.exam->nodes)
-        if (!survey_answered(node) && !figure_holds(node, "gateway") && figure_at(node, "foreign") == NULL &&
-            !ids_have(lost, figure_id(node, "node")))
-            json_array_append(ids, figure_at(node, "node"));
+        if (!survey_answered(node) && !figure_holds(node, .gateway) && figure_at(node, .foreign) == NULL &&
+            !ids_have(lost, figure_id(node, .node)))
+            json_array_append(ids, figure_at(node, .node));
     if (json_array_size(ids) > 0)
         remedy_note(advice,
                     phrase_of("The commands leave out %s, which could not be examined. Stop each such node too, "
@@ -491,7 +491,7 @@ static void warn_of_unexamined(struct advice advice, const json_t *lost)
 /* The new directory is made inside the old one, because a service may be able to write nowhere else. */
 void remedy_recover(struct advice advice, const json_t *lost, const char *when)
 {
-    const json_t *nodes = advice.exam->nodes, *first = figure_find(advice.exam->groups, "group", 0), *heir = NULL;
+    const json_t *nodes = advice.exam->nodes, *first = figure_find(advice.exam->groups, .group, 0), *heir = NULL;
     FOR_EACH (node, nodes) {
         if (has_data(node) && data_path(node)[0] == '\0')
             return;
@@ -500,7 +500,7 @@ void remedy_recover(struct advice advice, const json_t *lost, const char *when)
     }
     if (heir == NULL)
         return;
-    uint32_t id = figure_id(heir, "node");
+    uint32_t id = figure_id(heir, .node);
     struct phrase data = shell_word(data_path(heir)), survivors = data;
     remedy_begin(
         advice,
@@ -518,15 +518,15 @@ void remedy_recover(struct advice advice, const json_t *lost, const char *when)
         struct phrase source = phrase_of("%s:%s", host_of(public_address(nodes, node)).text, data_path(node));
         /* Only a whole copy gets its name, so a copy that was cut short can be repeated, and is never recovered. */
         remedy_step(advice, id, "(cd %s && rm -rf incoming && scp -r %s incoming && mv -T incoming survivor-%u)",
-                    data.text, shell_word(source.text).text, figure_id(node, "node"));
+                    data.text, shell_word(source.text).text, figure_id(node, .node));
         survivors = phrase_of("%s %s/survivor-*", data.text, data.text); /* a list of them all might not fit */
     }
-    bool byzantine = strcmp(figure_text(first, "protocol"), "pbft") == 0; /* which needs four nodes */
+    bool byzantine = strcmp(figure_text(first, .protocol), "pbft") == 0; /* which needs four nodes */
     remedy_step(advice, id, "lockstep recover %s --former-nodes %s --nodes 1%s --data %s/recovered", survivors.text,
-                tally_ids(figure_at(first, "member_ids"), ",").text, byzantine ? " --protocol raft" : "", data.text);
+                tally_ids(figure_at(first, .member_ids), ",").text, byzantine ? " --protocol raft" : "", data.text);
     remedy_step(advice, id, "chown -R --reference=%s %s/recovered", data.text, data.text);
     step_start(advice, id,
                SETTINGS("data", phrase_of("%s/recovered/node-1", data_path(heir)).text, "id", "1", "peers", "", "join",
-                        "", "protocol", byzantine ? "raft" : figure_text(first, "protocol"), mirrored ? "mirror" : NULL,
+                        "", "protocol", byzantine ? "raft" : figure_text(first, .protocol), mirrored ? "mirror" : NULL,
                         ""));
 }

@@ -8,12 +8,12 @@ static void longer_timeouts_shorten_none(void **state)
     for (uint32_t id = 1; id <= 3; id++)
         tell(nodes, id, "{\"settings\": {\"election_timeout_us\": 200000, \"request_timeout_us\": 20000000}}");
     tell(nodes, 3, "{\"settings\": {\"election_timeout_us\": 900000, \"request_timeout_us\": 2000000}}");
-    json_t *peer = json_array_get(figure_at(json_array_get(nodes, 0), "peers"), 0);
+    json_t *peer = json_array_get(figure_list(json_array_get(nodes, 0), .peers), 0);
     json_object_set_new(peer, "last_heard_ms", json_integer(0));
     json_object_set_new(peer, "round_trips", json_pack("{s:i, s:i}", "count", 9, "usual_us", 60000));
     assert_true(advises(nodes, "--election-timeout 480ms --request-timeout 20000ms"));
     assert_true(advises(nodes, "--election-timeout 900ms --request-timeout 3600ms"));
-    json_object_set_new(figure_at(peer, "round_trips"), "usual_us", json_integer(3100000)); /* after an outage */
+    json_object_set_new(figure_at(peer, .round_trips), "usual_us", json_integer(3100000)); /* after an outage */
     assert_true(advises(nodes, "round trips take") && !advises(nodes, "--election-timeout"));
     json_decref(nodes);
 }
@@ -74,7 +74,7 @@ static void a_gateway_is_not_ended_by_stopping_the_service(void **state)
     json_array_set_new(nodes, 3, json_pack("{s:i, s:b, s:s}", "node", 4, "gateway", true, "silent", "no reply"));
     tell(nodes, 1, "{\"settings\": {\"service_directory\": \"/etc/lockstep\"}}");
     FOR_EACH (node, nodes)
-        json_object_set_new(figure_find(figure_at(node, "peers"), "node", 4), "flapping", json_true());
+        json_object_set_new(figure_find(figure_list(node, .peers), .node, 4), "flapping", json_true());
     assert_true(advises(nodes, "lockstep gateway $OPTIONS"));
     assert_false(advises(nodes, "systemctl stop"));
     json_decref(nodes);
@@ -214,8 +214,8 @@ static void a_replica_is_replaced_by_a_replica(void **state)
     (void)state;
     json_t *nodes = cluster_of(4, "[1,2,3]");
     tell(nodes, 4, "{\"replica\": true, \"site\": \"east\", \"follows\": \"\"}");
-    json_object_del(figure_find(figure_at(json_array_get(nodes, 0), "peers"), "node", 4), "connected");
-    json_object_del(figure_find(figure_at(json_array_get(nodes, 3), "peers"), "node", 1), "connected");
+    json_object_del(figure_find(figure_list(json_array_get(nodes, 0), .peers), .node, 4), "connected");
+    json_object_del(figure_find(figure_list(json_array_get(nodes, 3), .peers), .node, 1), "connected");
     assert_false(advises(nodes, "member replace 4"));
     assert_true(advises(nodes, "--id 5 --replica yes --site east &") && advises(nodes, "member remove 4"));
     json_decref(nodes);
@@ -226,7 +226,7 @@ static void a_service_must_grow_with_a_sharded_cluster(void **state)
     (void)state;
     json_t *nodes = cluster_of(4, "[1,2,3,4]");
     add_group(nodes, 1, "[2]");
-    json_t *group = figure_find(figure_at(json_array_get(nodes, 1), "groups"), "group", 1);
+    json_t *group = figure_find(figure_list(json_array_get(nodes, 1), .groups), .group, 1);
     tell(nodes, 1, "{\"shards\": []}");
     assert_false(advises(nodes, "member add")); /* an operator has chosen its members */
     json_object_set_new(group, "name", json_string("names"));
@@ -244,8 +244,8 @@ static void a_service_must_grow_with_a_sharded_cluster(void **state)
 static void tell_instance(json_t *nodes, uint32_t group, int instance)
 {
     FOR_EACH (node, nodes)
-        if (figure_find(figure_at(node, "groups"), "group", group) != NULL)
-            json_object_set_new(figure_find(figure_at(node, "groups"), "group", group), "instance",
+        if (figure_find(figure_list(node, .groups), .group, group) != NULL)
+            json_object_set_new(figure_find(figure_list(node, .groups), .group, group), "instance",
                                 json_integer(instance));
 }
 
@@ -255,7 +255,7 @@ static void an_own_group_that_the_cluster_has_outgrown_gets_a_hint(void **state)
     json_t *nodes = cluster_of(3, "[1,2,3]");
     add_group(nodes, 1, "[1]");
     tell(nodes, 1, "{\"shards\": []}");
-    json_object_set_new(json_array_get(figure_at(json_array_get(nodes, 0), "groups"), 0), "applied", json_integer(1));
+    json_object_set_new(json_array_get(figure_list(json_array_get(nodes, 0), .groups), 0), "applied", json_integer(1));
     tell_instance(nodes, 0, 1);
     assert_true(advises(nodes, "member add 2 3 --group g1"));
     json_t *findings = findings_of(nodes);
@@ -288,9 +288,9 @@ static void only_the_change_in_question_is_cancelled(void **state)
     take_down(nodes, 4);
     assert_true(advises(nodes, "member remove 4"));
     assert_false(advises(nodes, "member cancel"));
-    json_object_set_new(figure_find(figure_at(json_array_get(nodes, 0), "groups"), "group", 1), "planned_ids",
+    json_object_set_new(figure_find(figure_list(json_array_get(nodes, 0), .groups), .group, 1), "planned_ids",
                         json_pack("[ii]", 1, 4));
-    json_object_set_new(figure_find(figure_at(json_array_get(nodes, 1), "groups"), "group", 2), "planned_ids",
+    json_object_set_new(figure_find(figure_list(json_array_get(nodes, 1), .groups), .group, 2), "planned_ids",
                         json_pack("[ii]", 2, 3));
     assert_true(advises(nodes, "member cancel --group g1"));
     assert_false(advises(nodes, "member cancel -a"));
@@ -355,7 +355,7 @@ static void the_commands_for_a_large_cluster_are_whole(void **state)
     (void)state;
     json_t *nodes = cluster_of(24, "[1,2,3]");
     FOR_EACH (node, nodes) {
-        tell(nodes, figure_id(node, "node"),
+        tell(nodes, figure_id(node, .node),
              "{\"disk\": {\"path\": \"/var/lib/a-long-name-of-a-volume/lockstep/data\"}}");
         json_object_set_new(node, "address", json_string("lockstep-0.lockstep.production.svc.cluster.local:6379"));
     }

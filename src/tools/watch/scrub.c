@@ -41,26 +41,28 @@ static json_t *survey(void)
 
 static bool scrubs(const json_t *node)
 {
-    return survey_answered(node) && figure_at(node, "scrub") != NULL;
+    return survey_answered(node) && figure_at(node, .scrub) != NULL;
 }
 
 /* What the node was before, unless it has restarted since. */
 static const json_t *former(const struct scrubbing *run, const json_t *node)
 {
-    const json_t *before = figure_find(run->before, "node", figure_id(node, "node"));
-    return scrubs(before) && figure(before, "incarnation") == figure(node, "incarnation") ? before : NULL;
+    const json_t *before = figure_find(run->before, .node, figure_id(node, .node));
+    return scrubs(before) && figure(before, .incarnation) == figure(node, .incarnation) ? before : NULL;
 }
 
-static double growth(const struct scrubbing *run, const json_t *node, const char *path)
+static double growth(const struct scrubbing *run, const json_t *node, struct figure figure)
 {
-    return scrubs(node) ? figure(node, path) - (former(run, node) != NULL ? figure(former(run, node), path) : 0) : 0;
+    const json_t *before = former(run, node);
+    double begun = before != NULL ? figure_number_of(figure_in(before, figure)) : 0;
+    return scrubs(node) ? figure_number_of(figure_in(node, figure)) - begun : 0;
 }
 
-static double total_growth(const struct scrubbing *run, const char *path)
+static double total_growth(const struct scrubbing *run, struct figure figure)
 {
     double sum = 0;
     FOR_EACH (node, run->nodes)
-        sum += growth(run, node, path);
+        sum += growth(run, node, figure);
     return sum;
 }
 
@@ -80,25 +82,25 @@ static bool ask_node(const struct scrubbing *run, const json_t *node)
     struct resp_value answer;
     char rate[24];
     snprintf(rate, sizeof rate, "%" PRIu64, run->wish.rate_bytes);
-    cluster_link_init(&link, cluster_login_of_process(TIMEOUT_MS), figure_text(node, "address"));
+    cluster_link_init(&link, cluster_login_of_process(TIMEOUT_MS), figure_text(node, .address));
     const char *const words[] = {"LOCKSTEP", "SCRUB", run->wish.rate_bytes != 0 ? rate : NULL, NULL};
     bool asked = cluster_ask(&link, words, &answer) == CLUSTER_OK;
     resp_value_free(&answer);
     cluster_close(&link);
     if (!asked)
-        fprintf(stderr, "lockstep scrub: node %u does not scrub: %s\n", figure_id(node, "node"), link.why);
+        fprintf(stderr, "lockstep scrub: node %u does not scrub: %s\n", figure_id(node, .node), link.why);
     return asked;
 }
 
 /* Several nodes report the same difference. */
 static void note_report(struct scrubbing *run, const json_t *report, bool is_earlier)
 {
-    const char *text = figure_text(report, "text"), *news = figure_text(report, "news");
+    const char *text = figure_text(report, .text), *news = figure_text(report, .news);
     FOR_EACH (known, run->found)
-        if (strcmp(figure_text(known, "text"), text) == 0 && figure_holds(known, "earlier") == is_earlier)
+        if (strcmp(figure_text(known, .text), text) == 0 && figure_holds(known, .earlier) == is_earlier)
             return;
     json_array_append_new(run->found, json_pack("{s:s,s:i,s:s,s:b}", "news", news, "node",
-                                                (int)figure_id(report, "node"), "text", text, "earlier", is_earlier));
+                                                (int)figure_id(report, .node), "text", text, "earlier", is_earlier));
     run->has_refilled |= !is_earlier && (strcmp(news, "differs") == 0 || strcmp(news, "refilled") == 0);
     if (!run->wish.target.json)
         printf("%s%s\n", is_earlier ? "earlier: " : "", text);
@@ -108,16 +110,16 @@ static void note_report(struct scrubbing *run, const json_t *report, bool is_ear
 static void note_reports(struct scrubbing *run)
 {
     FOR_EACH (node, run->nodes)
-        FOR_EACH (report, figure_at(node, "scrub.reports"))
-            if (former(run, node) == NULL || figure(report, "number") > figure(former(run, node), "scrub.last_report"))
+        FOR_EACH (report, figure_list(node, .scrub.reports))
+            if (former(run, node) == NULL || figure(report, .number) > figure(former(run, node), .scrub.last_report))
                 note_report(run, report, false);
 }
 
 static bool is_being_refilled(const json_t *node)
 {
-    FOR_EACH (group, figure_at(node, "groups"))
-        if (!figure_holds(group, "voter") && strcmp(figure_text(group, "role"), "learner") != 0 &&
-            strcmp(figure_text(group, "role"), "replica") != 0)
+    FOR_EACH (group, figure_list(node, .groups))
+        if (!figure_holds(group, .voter) && strcmp(figure_text(group, .role), "learner") != 0 &&
+            strcmp(figure_text(group, .role), "replica") != 0)
             return true;
     return false;
 }
@@ -126,24 +128,24 @@ static bool is_being_refilled(const json_t *node)
  * leader's pass already, and takes the next background pass for the one that it owes. */
 static bool was_compared_already(const struct scrubbing *run, const json_t *node)
 {
-    return former(run, node) != NULL && figure_holds(node, "scrub.left_compared") &&
-           figure(node, "scrub.left_compared") > figure(former(run, node), "scrub.comparisons");
+    return former(run, node) != NULL && figure_holds(node, .scrub.left_compared) &&
+           figure(node, .scrub.left_compared) > figure(former(run, node), .scrub.comparisons);
 }
 
 /* What the pass waits for at that node; empty: nothing. With a short --scrub-interval the nodes may never all be idle,
  * so only the first whole pass after the request is waited for. */
 static struct phrase work_left(const struct scrubbing *run, const json_t *node)
 {
-    uint32_t id = figure_id(node, "node");
+    uint32_t id = figure_id(node, .node);
     if (!scrubs(node))
-        return scrubs(figure_find(run->before, "node", id)) ? phrase_of("node %u does not answer", id)
-                                                            : (struct phrase){0};
-    if (figure_holds(node, "scrub.asked_left") && !was_compared_already(run, node))
-        return phrase_of("node %u has %.0f files and %.0f groups to go", id, figure(node, "scrub.files_left"),
-                         figure(node, "scrub.groups_left"));
-    if (figure_holds(node, "scrub.unrepaired"))
-        return phrase_of("node %u has %.0f damaged files to replace", id, figure(node, "scrub.unrepaired"));
-    if (figure_holds(node, "scrub.groups_outvoted"))
+        return scrubs(figure_find(run->before, .node, id)) ? phrase_of("node %u does not answer", id)
+                                                           : (struct phrase){0};
+    if (figure_holds(node, .scrub.asked_left) && !was_compared_already(run, node))
+        return phrase_of("node %u has %.0f files and %.0f groups to go", id, figure(node, .scrub.files_left),
+                         figure(node, .scrub.groups_left));
+    if (figure_holds(node, .scrub.unrepaired))
+        return phrase_of("node %u has %.0f damaged files to replace", id, figure(node, .scrub.unrepaired));
+    if (figure_holds(node, .scrub.groups_outvoted))
         return phrase_of("node %u differs, and waits until the others can do without it", id);
     if (former(run, node) == NULL && is_being_refilled(node))
         return phrase_of("node %u is being refilled", id);
@@ -163,11 +165,11 @@ static struct phrase all_work_left(const struct scrubbing *run)
 static double progress(const struct scrubbing *run)
 {
     FOR_EACH (node, run->nodes)
-        FOR_EACH (group, figure_at(node, "groups"))
+        FOR_EACH (group, figure_list(node, .groups))
             if (work_left(run, node).text[0] != '\0' &&
-                (figure_holds(group, "checkpointing") || figure_holds(group, "adopting")))
+                (figure_holds(group, .checkpointing) || figure_holds(group, .adopting)))
                 return (double)clock_monotone_ns();
-    return total_growth(run, "scrub.asked_bytes") + total_growth(run, "scrub.repaired_files");
+    return total_growth(run, FIGURE(.scrub.asked_bytes)) + total_growth(run, FIGURE(.scrub.repaired_files));
 }
 
 /* A leader may change between the answers of two nodes, so one look at which all are idle does not suffice. */
@@ -195,8 +197,8 @@ static void follow(struct scrubbing *run)
         if (quiet == 0 && now_ns - told_ns > PROGRESS_S * NS_PER_S) {
             told_ns = now_ns;
             fprintf(stderr, "lockstep scrub: %s read, %s compared; %s\n",
-                    amount_of_bytes(total_growth(run, "scrub.read_bytes")).text,
-                    amount_of_bytes(total_growth(run, "scrub.compared_bytes")).text, left.text);
+                    amount_of_bytes(total_growth(run, FIGURE(.scrub.read_bytes))).text,
+                    amount_of_bytes(total_growth(run, FIGURE(.scrub.compared_bytes))).text, left.text);
         }
     }
 }
@@ -217,29 +219,29 @@ static bool run_pass(struct scrubbing *run)
 
 static void judge_node(struct scrubbing *run, const json_t *node)
 {
-    uint32_t id = figure_id(node, "node");
-    if (figure_holds(node, "gateway"))
+    uint32_t id = figure_id(node, .node);
+    if (figure_holds(node, .gateway))
         return;
     if (!survey_answered(node))
-        add_problem(run, "node %u was not scrubbed: %s", id, figure_text(node, "silent"));
+        add_problem(run, "node %u was not scrubbed: %s", id, figure_text(node, .silent));
     else if (former(run, node) == NULL)
         add_problem(run, "node %u has restarted during the pass; scrub again", id);
-    else if (figure_holds(node, "scrub.groups_disputed"))
+    else if (figure_holds(node, .scrub.groups_disputed))
         add_problem(run, "node %u differs from another, and no majority decides; see lockstep doctor", id);
-    else if (growth(run, node, "scrub.slices_partial") > 0)
+    else if (growth(run, node, FIGURE(.scrub.slices_partial)) > 0)
         add_problem(run, "node %u has compared %.0f of %.0f slices with only some of the members; scrub again%s", id,
-                    growth(run, node, "scrub.slices_partial"), growth(run, node, "scrub.slices"),
-                    figure_holds(node, "replica") ? " with a lower --rate, so that this replica keeps up" : "");
+                    growth(run, node, FIGURE(.scrub.slices_partial)), growth(run, node, FIGURE(.scrub.slices)),
+                    figure_holds(node, .replica) ? " with a lower --rate, so that this replica keeps up" : "");
 }
 
 /* A side that is not current is no copy, however sound the other one is. */
 static void judge_mirror(struct scrubbing *run, const json_t *node)
 {
-    FOR_EACH (side, figure_at(node, "mirror"))
-        if (!figure_holds(side, "current"))
+    FOR_EACH (side, figure_list(node, .mirror))
+        if (!figure_holds(side, .current))
             add_problem(run, "node %u has only one copy of its files, because %s is %s; see lockstep doctor",
-                        figure_id(node, "node"), figure_text(side, "path"),
-                        strcmp(figure_text(side, "state"), "filling") == 0 ? "still being filled" : "away");
+                        figure_id(node, .node), figure_text(side, .path),
+                        strcmp(figure_text(side, .state), "filling") == 0 ? "still being filled" : "away");
 }
 
 static json_t *rows_of(const struct scrubbing *run)
@@ -247,12 +249,12 @@ static json_t *rows_of(const struct scrubbing *run)
     json_t *rows = json_array();
     FOR_EACH (node, run->nodes)
         if (scrubs(node))
-            json_array_append_new(rows,
-                                  json_pack("{s:i,s:I,s:I,s:I,s:I}", "node", (int)figure_id(node, "node"), "read_files",
-                                            (json_int_t)growth(run, node, "scrub.read_files"), "read_bytes",
-                                            (json_int_t)growth(run, node, "scrub.read_bytes"), "compared_groups",
-                                            (json_int_t)growth(run, node, "scrub.compared_groups"), "compared_bytes",
-                                            (json_int_t)growth(run, node, "scrub.compared_bytes")));
+            json_array_append_new(
+                rows, json_pack("{s:i,s:I,s:I,s:I,s:I}", "node", (int)figure_id(node, .node), "read_files",
+                                (json_int_t)growth(run, node, FIGURE(.scrub.read_files)), "read_bytes",
+                                (json_int_t)growth(run, node, FIGURE(.scrub.read_bytes)), "compared_groups",
+                                (json_int_t)growth(run, node, FIGURE(.scrub.compared_groups)), "compared_bytes",
+                                (json_int_t)growth(run, node, FIGURE(.scrub.compared_bytes))));
     return rows;
 }
 
@@ -260,9 +262,9 @@ static void print_table(const struct scrubbing *run, const json_t *rows, const c
 {
     printf("%4s  %6s  %10s  %6s  %10s\n", "NODE", "FILES", "READ", "GROUPS", "COMPARED");
     FOR_EACH (row, rows)
-        printf("%4u  %6.0f  %10s  %6.0f  %10s\n", figure_id(row, "node"), figure(row, "read_files"),
-               amount_of_bytes(figure(row, "read_bytes")).text, figure(row, "compared_groups"),
-               amount_of_bytes(figure(row, "compared_bytes")).text);
+        printf("%4u  %6.0f  %10s  %6.0f  %10s\n", figure_id(row, .node), figure(row, .scrub_row->read_files),
+               amount_of_bytes(figure(row, .scrub_row->read_bytes)).text, figure(row, .scrub_row->compared_groups),
+               amount_of_bytes(figure(row, .scrub_row->compared_bytes)).text);
     FOR_EACH (problem, run->problems)
         puts(json_string_value(problem));
     puts(verdict);
@@ -276,14 +278,14 @@ static int conclude(struct scrubbing *run)
         judge_mirror(run, node);
     }
     FOR_EACH (report, run->found)
-        has_found |= !figure_holds(report, "earlier");
+        has_found |= !figure_holds(report, .earlier);
     int status = json_array_size(run->problems) > 0 ? CLI_FAILED : has_found ? SCRUB_MENDED : CLI_OK;
     json_t *result = json_pack("{s:o,s:O,s:O}", "nodes", rows_of(run), "found", run->found, "problems", run->problems);
     if (run->wish.target.json) {
         json_dumpf(result, stdout, JSON_INDENT(2));
         putchar('\n');
     } else {
-        print_table(run, figure_at(result, "nodes"),
+        print_table(run, figure_at(result, .nodes),
                     status == CLI_OK         ? "nothing is damaged, and no member differs"
                     : status == SCRUB_MENDED ? "all that was found has been repaired"
                                              : "not everything could be checked or repaired");
@@ -305,8 +307,8 @@ static int scrub(int argc, char **argv)
     run.found = json_array();
     run.problems = json_array();
     FOR_EACH (node, run.nodes)
-        FOR_EACH (report, figure_at(node, "scrub.reports"))
-            if (figure(report, "number") > figure(node, "scrub.last_report_seen"))
+        FOR_EACH (report, figure_list(node, .scrub.reports))
+            if (figure(report, .number) > figure(node, .scrub.last_report_seen))
                 note_report(&run, report, true);
     bool asked = run_pass(&run);
     for (int pass = 1; asked && pass < PASSES_MAX && run.has_refilled && json_array_size(run.problems) == 0; pass++)

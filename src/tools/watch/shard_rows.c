@@ -15,8 +15,8 @@ static const json_t *best_informed(const json_t *nodes)
     const json_t *best = NULL;
     double most = -1;
     FOR_EACH (node, nodes) {
-        double applied = figure(json_array_get(figure_at(node, "groups"), 0), "applied");
-        if (figure_at(node, "shards") != NULL && applied > most) {
+        double applied = figure(json_array_get(figure_list(node, .groups), 0), .applied);
+        if (figure_at(node, .shards) != NULL && applied > most) {
             best = node;
             most = applied;
         }
@@ -33,16 +33,16 @@ static json_t *integers_of(const json_t *numbers)
     return integers;
 }
 
-static void copy_numbers(json_t *row, const json_t *from, const char *const *names)
+static void copy_number(json_t *row, const json_t *from, struct figure figure)
 {
-    for (; *names != NULL; names++)
-        if (figure(from, *names) >= 0 && figure(from, *names) < 0x1p63)
-            json_object_set_new(row, *names, json_integer((json_int_t)figure(from, *names)));
+    double number = figure_number_of(figure_in(from, figure));
+    if (number >= 0 && number < 0x1p63)
+        json_object_set_new(row, figure_name(figure), json_integer((json_int_t)number));
 }
 
 static bool is_silent(const json_t *nodes, uint32_t id)
 {
-    const json_t *node = figure_find(nodes, "node", id);
+    const json_t *node = figure_find(nodes, .node, id);
     return node != NULL && !survey_finds_up(node);
 }
 
@@ -50,15 +50,15 @@ static bool is_silent(const json_t *nodes, uint32_t id)
  * answer are believed. If none does, the leader stands as long as some node hears it. 0: there is none. */
 static uint32_t leader_of(const json_t *nodes, const json_t *shard)
 {
-    uint32_t told = figure_id(shard, "leader"), followed = 0;
+    uint32_t told = figure_id(shard, .leader), followed = 0;
     bool voter_answers = false;
-    FOR_EACH (id, figure_at(shard, "members")) {
-        const json_t *own = group_at(figure_find(nodes, "node", id_in(id)), shard);
-        if (!figure_holds(own, "voter"))
+    FOR_EACH (id, figure_list(shard, .shard_row->members)) {
+        const json_t *own = group_at(figure_find(nodes, .node, id_in(id)), shard);
+        if (!figure_holds(own, .voter))
             continue;
         voter_answers = true;
-        if (figure_holds(own, "leader") && (followed == 0 || figure_id(own, "leader") == told))
-            followed = figure_id(own, "leader");
+        if (figure_holds(own, .leader) && (followed == 0 || figure_id(own, .leader) == told))
+            followed = figure_id(own, .leader);
     }
     if (voter_answers)
         return followed;
@@ -72,8 +72,8 @@ static json_t *replicas_of(const json_t *nodes, const json_t *shard)
 {
     json_t *ids = json_array();
     FOR_EACH (node, nodes)
-        if (figure_holds(node, "replica") && group_at(node, shard) != NULL)
-            json_array_append_new(ids, json_integer(figure_id(node, "node")));
+        if (figure_holds(node, .replica) && group_at(node, shard) != NULL)
+            json_array_append_new(ids, json_integer(figure_id(node, .node)));
     return ids;
 }
 
@@ -81,8 +81,8 @@ static json_t *replicas_of(const json_t *nodes, const json_t *shard)
 static json_t *unfit_members(const json_t *nodes, const json_t *shard)
 {
     json_t *ids = json_array();
-    FOR_EACH (id, figure_at(shard, "members")) {
-        const json_t *node = figure_find(nodes, "node", id_in(id));
+    FOR_EACH (id, figure_list(shard, .shard_row->members)) {
+        const json_t *node = figure_find(nodes, .node, id_in(id));
         if (survey_answered(node) && member_defect(node, shard) != NULL)
             json_array_append_new(ids, json_integer(id_in(id)));
     }
@@ -93,32 +93,35 @@ static json_t *unfit_members(const json_t *nodes, const json_t *shard)
 static const char *state_of(const json_t *nodes, const json_t *shard, const json_t *unfit)
 {
     bool lacks_copy = json_array_size(unfit) > 0;
-    FOR_EACH (id, figure_at(shard, "members"))
+    FOR_EACH (id, figure_list(shard, .shard_row->members))
         lacks_copy |= node_is_down(nodes, id_in(id));
-    return lacks_copy && strcmp(figure_text(shard, "state"), "ok") == 0 ? "degraded" : figure_text(shard, "state");
+    return lacks_copy && strcmp(figure_text(shard, .state), "ok") == 0 ? "degraded" : figure_text(shard, .state);
 }
 
 static json_t *row_of(const json_t *nodes, const json_t *shard)
 {
-    static const char *const numbers[] = {"group", "first_slot", "last_slot", "keys", "bytes", "ops", "receiver", NULL};
-    uint32_t leader = figure_holds(shard, "leader") ? leader_of(nodes, shard) : 0;
+    const struct figure numbers[] = {FIGURE(.group), FIGURE(.first_slot), FIGURE(.last_slot), FIGURE(.keys),
+                                     FIGURE(.bytes), FIGURE(.ops),        FIGURE(.receiver)};
+    uint32_t leader = figure_holds(shard, .leader) ? leader_of(nodes, shard) : 0;
     json_t *unfit = unfit_members(nodes, shard);
-    const char *name = figure_text(shard, "name"), *state = leader != 0 ? state_of(nodes, shard, unfit) : "leaderless";
+    const char *name = figure_text(shard, .name), *state = leader != 0 ? state_of(nodes, shard, unfit) : "leaderless";
     json_t *row = json_pack("{s:o, s:o, s:o, s:o}", "name", printable(name, strlen(name)), "state",
-                            printable(state, strlen(state)), "members", integers_of(figure_at(shard, "members")),
-                            "moving", integers_of(figure_at(shard, "moving")));
-    json_object_set_new(row, "leader", json_integer(leader));
+                            printable(state, strlen(state)), "members",
+                            integers_of(figure_at(shard, .shard_row->members)), "moving",
+                            integers_of(figure_at(shard, .moving)));
+    figure_set(row, .leader, json_integer(leader));
     json_object_set_new(row, "replicas", replicas_of(nodes, shard));
     json_object_set_new(row, "unfit", unfit);
-    const char *prefix = figure_text(shard, "prefix");
-    json_object_set_new(row, "prefix", printable(prefix, strlen(prefix)));
-    copy_numbers(row, shard, numbers);
+    const char *prefix = figure_text(shard, .prefix);
+    figure_set(row, .prefix, printable(prefix, strlen(prefix)));
+    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
+        copy_number(row, shard, numbers[i]);
     return row;
 }
 
 const json_t *shards_listed(const json_t *nodes)
 {
-    return figure_at(best_informed(nodes), "shards");
+    return figure_at(best_informed(nodes), .shards);
 }
 
 json_t *shard_rows_of(const json_t *nodes)
@@ -135,7 +138,7 @@ static json_t *drain_of(const json_t *nodes, uint32_t id)
 {
     unsigned copies = 0;
     FOR_EACH (shard, shards_listed(nodes))
-        copies += ids_have(figure_at(shard, "members"), id);
+        copies += ids_have(figure_list(shard, .shard_row->members), id);
     if (copies == 0)
         return json_sprintf("node %u is drained, and holds no shard", id);
     return json_sprintf("node %u is draining, and still holds %u shard%s", id, copies, copies == 1 ? "" : "s");
@@ -143,36 +146,38 @@ static json_t *drain_of(const json_t *nodes, uint32_t id)
 
 json_t *shard_balancer_of(const json_t *nodes)
 {
-    const json_t *balancer = figure_at(best_informed(nodes), "balancer");
+    const json_t *best = best_informed(nodes), *balancer = figure_at(best, .balancer);
     json_t *rows = json_array();
-    FOR_EACH (node, figure_at(balancer, "nodes")) {
-        const char *zone = figure_text(node, "zone"), *state = figure_text(node, "state");
+    FOR_EACH (node, figure_list(balancer, .nodes)) {
+        const char *zone = figure_text(node, .zone), *state = figure_text(node, .state);
         /* The balancer's view stands still while `default` has no quorum. */
-        if (strcmp(state, "up") == 0 && is_silent(nodes, figure_id(node, "node")))
+        if (strcmp(state, "up") == 0 && is_silent(nodes, figure_id(node, .node)))
             state = "no answer";
         json_t *row = json_pack("{s:o, s:o}", "zone", printable(zone, strlen(zone)), "state",
                                 printable(state, strlen(state)));
-        copy_numbers(row, node, (const char *const[]){"node", "bytes", "capacity", NULL});
-        json_object_set_new(row, "drained", json_boolean(figure_holds(node, "drained")));
-        if (figure_holds(node, "drained"))
-            json_object_set_new(row, "drain", drain_of(nodes, figure_id(node, "node")));
+        copy_number(row, node, FIGURE(.node));
+        copy_number(row, node, FIGURE(.bytes));
+        copy_number(row, node, FIGURE(.capacity));
+        figure_set(row, .drained, json_boolean(figure_holds(node, .drained)));
+        if (figure_holds(node, .drained))
+            figure_set(row, .drain, drain_of(nodes, figure_id(node, .node)));
         json_array_append_new(rows, row);
     }
     bool is_stale = balancer != NULL;
     FOR_EACH (node, nodes) {
-        const json_t *first = figure_find(figure_at(node, "groups"), "group", 0);
-        is_stale &= !figure_holds(first, "leader") || figure_at(first, "read_failure") != NULL;
+        const json_t *first = figure_find(figure_list(node, .groups), .group, 0);
+        is_stale &= !figure_holds(first, .leader) || figure_at(first, .read_failure) != NULL;
     }
-    return json_pack("{s:b, s:b, s:I, s:o}", "automatic", figure_holds(balancer, "automatic"), "stale", is_stale,
-                     "copies", (json_int_t)figure_id(balancer, "copies"), "nodes", rows);
+    return json_pack("{s:b, s:b, s:I, s:o}", "automatic", figure_holds(best, .balancer.automatic), "stale", is_stale,
+                     "copies", (json_int_t)figure_id(best, .balancer.copies), "nodes", rows);
 }
 
 /* Where not all rows fit, those that are not `ok` come first, and then the busiest. */
 static bool matters_more(const json_t *row, const json_t *other)
 {
-    bool is_ok = strcmp(figure_text(row, "state"), "ok") == 0,
-         other_is_ok = strcmp(figure_text(other, "state"), "ok") == 0;
-    return is_ok != other_is_ok ? other_is_ok : figure(row, "ops") > figure(other, "ops");
+    bool is_ok = strcmp(figure_text(row, .state), "ok") == 0,
+         other_is_ok = strcmp(figure_text(other, .state), "ok") == 0;
+    return is_ok != other_is_ok ? other_is_ok : figure(row, .ops) > figure(other, .ops);
 }
 
 static json_t *chosen_rows(const json_t *rows, size_t rows_max)
@@ -198,9 +203,9 @@ static struct phrase listed(const char *before, const json_t *ids)
 
 static struct phrase slots_of(const json_t *row)
 {
-    const char *prefix = figure_text(row, "prefix");
+    const char *prefix = figure_text(row, .prefix);
     return prefix[0] != '\0' ? phrase_of("%s*", prefix)
-                             : phrase_of("%u-%u", figure_id(row, "first_slot"), figure_id(row, "last_slot"));
+                             : phrase_of("%u-%u", figure_id(row, .first_slot), figure_id(row, .last_slot));
 }
 
 void shard_rows_print(FILE *out, const json_t *rows, size_t rows_max)
@@ -212,12 +217,12 @@ void shard_rows_print(FILE *out, const json_t *rows, size_t rows_max)
     table_row(&table, "SHARD\tSLOTS\tMEMBERS\tLEADER\tKEYS\tDATA\tCMD/S\tSTATE");
     json_t *chosen = chosen_rows(rows, rows_max);
     FOR_EACH (row, chosen) {
-        table_row(&table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s%s", figure_text(row, "name"), slots_of(row).text,
-                  listed("", figure_at(row, "members")).text,
-                  amount_of_count(figure_holds(row, "leader") ? figure(row, "leader") : NAN).text,
-                  amount_of_count(figure(row, "keys")).text, amount_of_bytes(figure(row, "bytes")).text,
-                  amount_of_count(figure(row, "ops")).text, figure_text(row, "state"),
-                  listed(" to ", figure_at(row, "moving")).text);
+        table_row(&table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s%s", figure_text(row, .name), slots_of(row).text,
+                  listed("", figure_at(row, .shard_row->members)).text,
+                  amount_of_count(figure_holds(row, .leader) ? figure(row, .leader) : NAN).text,
+                  amount_of_count(figure(row, .keys)).text, amount_of_bytes(figure(row, .bytes)).text,
+                  amount_of_count(figure(row, .ops)).text, figure_text(row, .state),
+                  listed(" to ", figure_at(row, .moving)).text);
     }
     json_decref(chosen);
     putc('\n', out);

@@ -67,7 +67,7 @@ static json_t *ask_json(struct cluster_link *link, const char *const *words)
 
 static bool has_failed(const json_t *read)
 {
-    return figure_text(read, "error")[0] != '\0' || figure(read, "age_ms") >= READ_PATIENCE_MS;
+    return figure_text(read, .error)[0] != '\0' || figure(read, .age_ms) >= READ_PATIENCE_MS;
 }
 
 static bool all_have_failed(const json_t *reads)
@@ -94,12 +94,12 @@ static json_t *await_reads(struct cluster_link *link)
 
 static void add_reads(json_t *node, const json_t *reads)
 {
-    json_object_set_new(node, "reads_tried", json_boolean(reads != NULL));
+    figure_set(node, .reads_tried, json_boolean(reads != NULL));
     FOR_EACH (read, reads) {
-        json_t *group = figure_find(figure_at(node, "groups"), "group", figure_id(read, "group"));
-        const char *error = figure_text(read, "error");
+        json_t *group = figure_find(figure_list(node, .groups), .group, figure_id(read, .group));
+        const char *error = figure_text(read, .error);
         if (group != NULL && has_failed(read))
-            json_object_set_new(group, "read_failure", json_string(error[0] != '\0' ? error : "no reply within 1 s"));
+            figure_set(group, .read_failure, json_string(error[0] != '\0' ? error : "no reply within 1 s"));
     }
 }
 
@@ -126,9 +126,9 @@ static json_t *members_by_claim(const json_t *nodes, const json_t *group)
     json_t *ids = json_array();
     FOR_EACH (node, nodes) {
         const json_t *own = group_at(node, group);
-        if (survey_answered(node) ? own != NULL && !json_is_false(figure_at(own, "member"))
-                                  : !figure_holds(node, "gateway"))
-            json_array_append(ids, figure_at(node, "node"));
+        if (survey_answered(node) ? own != NULL && !json_is_false(figure_at(own, .member))
+                                  : !figure_holds(node, .gateway))
+            json_array_append(ids, figure_at(node, .node));
     }
     return ids;
 }
@@ -140,15 +140,15 @@ static void drop_hearsay(const json_t *nodes)
     json_t *told = json_array();
     bool may_be_true = false;
     FOR_EACH (node, nodes)
-        FOR_EACH (peer, figure_at(node, "peers")) {
-            const json_t *other = figure_find(nodes, "node", figure_id(peer, "node")); /* NULL: it was not asked */
-            if (!figure_holds(peer, "connected") || figure_holds(peer, "gateway") || survey_answered(other))
+        FOR_EACH (peer, figure_list(node, .peers)) {
+            const json_t *other = figure_find(nodes, .node, figure_id(peer, .node)); /* NULL: it was not asked */
+            if (!figure_holds(peer, .connected) || figure_holds(peer, .gateway) || survey_answered(other))
                 continue;
-            may_be_true |= other == NULL || !figure_holds(peer, "dormant");
+            may_be_true |= other == NULL || !figure_holds(peer, .dormant);
             json_array_append(told, peer);
         }
     FOR_EACH (peer, may_be_true ? NULL : told)
-        json_object_set_new(peer, "connected", json_false());
+        figure_set(peer, .connected, json_false());
     json_decref(told);
 }
 
@@ -156,9 +156,9 @@ void survey_complete(const json_t *nodes)
 {
     drop_hearsay(nodes);
     FOR_EACH (node, nodes)
-        FOR_EACH (group, figure_at(node, "groups"))
-            if (figure_at(group, "member_ids") == NULL)
-                json_object_set_new(group, "member_ids", members_by_claim(nodes, group));
+        FOR_EACH (group, figure_list(node, .groups))
+            if (figure_at(group, .member_ids) == NULL)
+                figure_set(group, .member_ids, members_by_claim(nodes, group));
 }
 
 /* A user who may not see commands or queues still sees the rest. */
@@ -182,10 +182,10 @@ enum cluster_outcome survey_node(struct cluster_link *link, json_t **out)
     }
     ask_list(link, (const char *const[]){"SLOWLOG", "GET", NULL}, &log, *out, "slow_unread");
     ask_list(link, (const char *const[]){"QUEUE.LIST", NULL}, &queues, *out, "queues_unread");
-    json_object_set_new(*out, "queues_cut", json_boolean(queues.count >= QUEUES_LISTED_MAX));
+    figure_set(*out, .queues_cut, json_boolean(queues.count >= QUEUES_LISTED_MAX));
     figures_add_info(*out, info.text != NULL ? info.text : "");
-    json_object_set_new(*out, "slow", slow_commands(&log, figure_id(*out, "node")));
-    json_object_set_new(*out, "queues", queues_listed(&queues));
+    figure_set(*out, .slow, slow_commands(&log, figure_id(*out, .node)));
+    figure_set(*out, .queues, queues_listed(&queues));
     resp_value_free(&queues);
     resp_value_free(&info);
     resp_value_free(&log);

@@ -23,24 +23,24 @@ enum cluster_outcome survey_node(struct cluster_link *link, json_t **out);
 /* The node's data directory, for commands; "" unless its absolute path is known, since they run in another place. */
 static inline const char *data_path(const json_t *node)
 {
-    const char *path = figure_text(node, "disk.path");
+    const char *path = figure_text(node, .disk.path);
     return path[0] == '/' ? path : "";
 }
 
 static inline bool survey_answered(const json_t *node)
 {
-    return node != NULL && figure_at(node, "silent") == NULL;
+    return node != NULL && figure_at(node, .silent) == NULL;
 }
 
 /* It runs, even if it could not be examined. */
 static inline bool survey_finds_up(const json_t *node)
 {
-    return survey_answered(node) || figure_holds(node, "refuses") || figure_holds(node, "portless");
+    return survey_answered(node) || figure_holds(node, .refuses) || figure_holds(node, .portless);
 }
 
 static inline bool holds_data(const json_t *node)
 {
-    return survey_answered(node) && !figure_holds(node, "gateway");
+    return survey_answered(node) && !figure_holds(node, .gateway);
 }
 
 #endif

@@ -52,8 +52,8 @@ void terminal_styled(FILE *out, const char *style, const char *text)
 
 void terminal_finding(FILE *out, const json_t *finding)
 {
-    const char *severity = figure_text(finding, "severity");
+    const char *severity = figure_text(finding, .severity);
     const char *style = strcmp(severity, "critical") == 0 ? "1;31" : strcmp(severity, "hint") == 0 ? "1;36" : "1;33";
     terminal_styled(out, style, severity);
-    fprintf(out, " %s: %s\n", figure_text(finding, "name"), figure_text(finding, "what"));
+    fprintf(out, " %s: %s\n", figure_text(finding, .name), figure_text(finding, .what));
 }

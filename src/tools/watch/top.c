@@ -28,8 +28,8 @@ struct wish {
 /* ---- one picture ---- */
 
 struct column {
-    const char *title, *field;
-    struct amount (*amount)(double value); /* NULL: a text */
+    const char *title;
+    struct figure figure;
 };
 
 static struct amount time_of_day(double seconds)
@@ -41,39 +41,41 @@ static struct amount time_of_day(double seconds)
     return amount;
 }
 
-static struct amount amount_of_ms(double ms)
-{
-    return amount_of_us(1000 * ms);
-}
-
 /* clang-format off */
 static const struct column members[COLUMNS_MAX] = {
-    {"NODE", "node", amount_of_count}, {"ADDRESS", "address", NULL}, {"ROLE", "role", NULL},
-    {"CMD/S", "commands_per_s", amount_of_count}, {"FSYNC", "write_usual_us", amount_of_us},
-    {"WORST", "write_worst_us", amount_of_us}, {"FREE", "free_bytes", amount_of_bytes},
-    {"MEMORY", "memory_bytes", amount_of_bytes}, {"CONN", "clients", amount_of_count}};
+    {"NODE", FIGURE_ENTRY(.node)}, {"ADDRESS", FIGURE_ENTRY(.address)}, {"ROLE", FIGURE_ENTRY(.role)},
+    {"CMD/S", FIGURE_ENTRY(.commands_per_s)}, {"FSYNC", FIGURE_ENTRY(.write_usual_us)},
+    {"WORST", FIGURE_ENTRY(.write_worst_us)}, {"FREE", FIGURE_ENTRY(.free_bytes)},
+    {"MEMORY", FIGURE_ENTRY(.memory_bytes)}, {"CONN", FIGURE_ENTRY(.overview->clients)}};
 static const struct column groups[COLUMNS_MAX] = {
-    {"GROUP", "name", NULL}, {"PROTOCOL", "protocol", NULL}, {"LEADER", "leader", amount_of_count},
-    {"VOTING", "voting", NULL}, {"OF", "members", amount_of_count}, {"TERM", "term", amount_of_count},
-    {"COMMIT", "commit", amount_of_count}, {"KEYS", "keys", amount_of_count}, {"DATA", "bytes", amount_of_bytes}};
+    {"GROUP", FIGURE_ENTRY(.name)}, {"PROTOCOL", FIGURE_ENTRY(.protocol)}, {"LEADER", FIGURE_ENTRY(.leader)},
+    {"VOTING", FIGURE_ENTRY(.voting)}, {"OF", FIGURE_ENTRY(.members)}, {"TERM", FIGURE_ENTRY(.term)},
+    {"COMMIT", FIGURE_ENTRY(.commit)}, {"KEYS", FIGURE_ENTRY(.keys)}, {"DATA", FIGURE_ENTRY(.bytes)}};
 static const struct column doubts[COLUMNS_MAX] = {
-    {"NODE", "node", amount_of_count}, {"GROUP", "group", NULL}, {"COUNT", "count", amount_of_count},
-    {"IN DOUBT", "what", NULL}};
+    {"NODE", FIGURE_ENTRY(.node)}, {"GROUP", FIGURE_ENTRY(.overview->group)}, {"COUNT", FIGURE_ENTRY(.count)},
+    {"IN DOUBT", FIGURE_ENTRY(.what)}};
 static const struct column slow[COLUMNS_MAX] = {
-    {"NODE", "node", amount_of_count}, {"WHEN", "time_s", time_of_day}, {"TOOK", "took_us", amount_of_us},
-    {"SLOW COMMAND", "command", NULL}};
+    {"NODE", FIGURE_ENTRY(.node)}, {"WHEN", FIGURE_ENTRY(.time_s)}, {"TOOK", FIGURE_ENTRY(.took_us)},
+    {"SLOW COMMAND", FIGURE_ENTRY(.command)}};
 static const struct column queues[COLUMNS_MAX] = {
-    {"DB", "db", amount_of_count}, {"READY", "ready", amount_of_count}, {"AGE", "age", amount_of_ms},
-    {"DELAYED", "delayed", amount_of_count}, {"LEASED", "leased", amount_of_count}, {"DEAD", "dead", amount_of_count},
-    {"WAITING", "waiting", amount_of_count}, {"QUEUE", "key", NULL}};
+    {"DB", FIGURE_ENTRY(.db)}, {"READY", FIGURE_ENTRY(.queue->ready)}, {"AGE", FIGURE_ENTRY(.queue->age)},
+    {"DELAYED", FIGURE_ENTRY(.queue->delayed)}, {"LEASED", FIGURE_ENTRY(.queue->leased)},
+    {"DEAD", FIGURE_ENTRY(.queue->dead)}, {"WAITING", FIGURE_ENTRY(.queue->waiting)}, {"QUEUE", FIGURE_ENTRY(.key)}};
 /* clang-format on */
 
-/* Of no row: the title. */
+/* Of no row: the title. The only seconds that are shown are a time of day. */
 static const char *cell_of(const struct column *column, const json_t *row, struct amount *room)
 {
-    if (row == NULL || column->amount == NULL)
-        return row == NULL ? column->title : figure_text(row, column->field);
-    *room = column->amount(figure(row, column->field));
+    const json_t *value = figure_in(row, column->figure);
+    unsigned kind = column->figure.kind;
+    double number = figure_number_of(value);
+    if (row == NULL || (kind & FIGURE_TEXT) != 0)
+        return row == NULL ? column->title : figure_text_of(value);
+    *room = (kind & FIGURE_BYTES) != 0 ? amount_of_bytes(number)
+            : (kind & FIGURE_US) != 0  ? amount_of_us(number)
+            : (kind & FIGURE_MS) != 0  ? amount_of_us(1000 * number)
+            : (kind & FIGURE_S) != 0   ? time_of_day(number)
+                                       : amount_of_count(number);
     return room->text;
 }
 
@@ -99,7 +101,7 @@ static void print_table(FILE *out, const struct column *columns, const json_t *r
     if (json_array_size(rows) == 0)
         return;
     for (size_t i = 0; columns[i].title != NULL; i++)
-        alignment[i] = columns[i].amount != NULL ? 'r' : 'l';
+        alignment[i] = (columns[i].figure.kind & FIGURE_TEXT) != 0 ? 'l' : 'r';
     add_row(&table, columns, NULL);
     for (size_t i = 0; i < json_array_size(rows) && i < ROWS_MAX; i++)
         add_row(&table, columns, json_array_get(rows, i));
@@ -118,10 +120,10 @@ static void print_links(FILE *out, const json_t *links)
         return;
     terminal_styled(out, "1", "\nNODE  ROUND TRIP");
     FOR_EACH (link, links) {
-        if (figure_id(link, "from") != from)
-            fprintf(out, "\n%4u", from = figure_id(link, "from"));
-        fprintf(out, "  to %u:%7s%c", figure_id(link, "to"), amount_of_us(figure(link, "usual_us")).text,
-                figure_text(link, "fault")[0] != '\0' ? '!' : ' ');
+        if (figure_id(link, .from) != from)
+            fprintf(out, "\n%4u", from = figure_id(link, .from));
+        fprintf(out, "  to %u:%7s%c", figure_id(link, .to), amount_of_us(figure(link, .usual_us)).text,
+                figure_text(link, .fault)[0] != '\0' ? '!' : ' ');
     }
     putc('\n', out);
 }
@@ -134,32 +136,32 @@ static void print_sentence(FILE *out, const json_t *sentence)
 
 static void print_overview(FILE *out, const json_t *overview)
 {
-    const json_t *findings = figure_at(overview, "findings");
-    terminal_styled(out, "1", figure_text(overview, "cluster"));
+    const json_t *findings = figure_at(overview, .findings);
+    terminal_styled(out, "1", figure_text(overview, .cluster));
     fprintf(out, "  %s  %s\n", time_of_day((double)time(NULL)).text,
             findings_count_faults(findings) == 0 ? "nothing is wrong" : "`lockstep doctor` says what to do");
     FOR_EACH (finding, findings)
         terminal_finding(out, finding);
-    print_table(out, members, figure_at(overview, "members"));
-    FOR_EACH (member, figure_at(overview, "members"))
-        print_sentence(out, figure_at(member, "drain"));
-    shard_rows_print(out, figure_at(overview, "shards"), ROWS_MAX);
-    if (figure_holds(overview, "balancer.stale"))
+    print_table(out, members, figure_at(overview, .overview->members));
+    FOR_EACH (member, figure_list(overview, .overview->members))
+        print_sentence(out, figure_at(member, .drain));
+    shard_rows_print(out, figure_at(overview, .shards), ROWS_MAX);
+    if (figure_holds(overview, .balancer.stale))
         fputs("The figures of the shards are old, because the group default does not serve.\n", out);
     json_t *others = json_array();
-    FOR_EACH (group, figure_at(overview, "groups"))
-        if (figure_find(figure_at(overview, "shards"), "group", figure_id(group, "group")) == NULL)
+    FOR_EACH (group, figure_list(overview, .groups))
+        if (figure_find(figure_list(overview, .shards), .group, figure_id(group, .group)) == NULL)
             json_array_append(others, group);
     print_table(out, groups, others);
     json_decref(others);
-    print_links(out, figure_at(overview, "links"));
-    print_table(out, doubts, figure_at(overview, "doubts"));
-    print_table(out, slow, figure_at(overview, "slow"));
-    FOR_EACH (sentence, figure_at(overview, "slow_unread"))
+    print_links(out, figure_at(overview, .links));
+    print_table(out, doubts, figure_at(overview, .overview->doubts));
+    print_table(out, slow, figure_at(overview, .slow));
+    FOR_EACH (sentence, figure_list(overview, .overview->slow_unread))
         print_sentence(out, sentence);
-    print_table(out, queues, figure_at(overview, "queues"));
-    print_sentence(out, figure_at(overview, "queues_more"));
-    FOR_EACH (sentence, figure_at(overview, "queues_unread"))
+    print_table(out, queues, figure_at(overview, .queues));
+    print_sentence(out, figure_at(overview, .queues_more));
+    FOR_EACH (sentence, figure_list(overview, .overview->queues_unread))
         print_sentence(out, sentence);
 }
 
@@ -254,12 +256,12 @@ static json_t *survey_again(json_t *nodes)
     for (int answered = 1; answered >= 0; answered--)
         FOR_EACH (node, nodes) {
             char why[CLUSTER_WHY_SIZE];
-            const char *address = figure_text(node, "address");
+            const char *address = figure_text(node, .address);
             if (fresh != NULL || survey_answered(node) != answered)
                 continue;
             enum cluster_outcome outcome = cluster_survey(login, address, survey_node, &fresh, why);
             if (outcome != CLUSTER_OK)
-                json_array_append_new(silent, json_pack("{s:O, s:s, s:o, s:b}", "node", figure_at(node, "node"),
+                json_array_append_new(silent, json_pack("{s:O, s:s, s:o, s:b}", "node", figure_at(node, .node),
                                                         "address", address, "silent", printable(why, strlen(why)),
                                                         "refuses", cluster_refuses(outcome)));
         }

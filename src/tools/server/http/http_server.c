@@ -1,7 +1,6 @@
 /* The server of HTTP (http_server.h). Only the accepting thread uses the table of connections while it runs. */
 #include "tools/server/http/http_server.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <poll.h>
 #include <sodium.h>
@@ -13,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/hex.h"
 #include "host/real/acceptor.h"
 #include "host/real/clock.h"
 #include "host/real/thread.h"
@@ -87,10 +87,9 @@ void http_respond(const struct http_call *call, enum llhttp_status status, const
 static char *unescape(char *out, const char *text)
 {
     for (; *text != '\0'; out++) {
-        bool escaped = text[0] == '%' && isxdigit((uint8_t)text[1]) && isxdigit((uint8_t)text[2]);
-        long byte = escaped ? strtol((char[]){text[1], text[2], '\0'}, NULL, 16) : 0;
-        *out = (char)(byte != 0 ? byte : *text == '+' ? ' ' : *text);
-        text += byte != 0 ? 3 : 1;
+        int byte = text[0] == '%' ? hex_byte(text + 1) : -1;
+        *out = (char)(byte > 0 ? byte : *text == '+' ? ' ' : *text);
+        text += byte > 0 ? 3 : 1;
     }
     *out = '\0';
     return out + 1;

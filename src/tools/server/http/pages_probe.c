@@ -37,14 +37,14 @@ static json_t *own_findings(const struct page *page)
 static const char *found(const json_t *findings, enum finding which)
 {
     FOR_EACH (finding, findings)
-        if (strcmp(figure_text(finding, "name"), finding_name(which)) == 0)
-            return figure_text(finding, "what");
+        if (strcmp(figure_text(finding, .name), finding_name(which)) == 0)
+            return figure_text(finding, .what);
     return NULL;
 }
 
 static const char *certificate_fault(const json_t *figures)
 {
-    const char *validity = figure_text(figures, "tls.certificate");
+    const char *validity = figure_text(figures, .tls.certificate);
     if (strcmp(validity, "expired") == 0)
         return "the node's certificate or its CA has expired";
     return strcmp(validity, "not-yet-valid") == 0 ? "the node's certificate or its CA is not valid yet" : NULL;
@@ -60,9 +60,9 @@ unsigned page_livez(struct page *page)
 /* A read in `default` says nothing of the other groups that a replica follows. */
 static const char *unfilled_copy(const json_t *figures)
 {
-    FOR_EACH (group, figure_at(figures, "groups"))
-        if (strcmp(figure_text(group, "role"), "replica") == 0 &&
-            (!(figure_holds(group, "leader") || figure_holds(group, "last_leader")) || figure_holds(group, "adopting")))
+    FOR_EACH (group, figure_list(figures, .groups))
+        if (strcmp(figure_text(group, .role), "replica") == 0 &&
+            (!(figure_holds(group, .leader) || figure_holds(group, .last_leader)) || figure_holds(group, .adopting)))
             return "the replica has not caught up with one of its groups yet";
     return NULL;
 }
@@ -70,9 +70,9 @@ static const char *unfilled_copy(const json_t *figures)
 /* The probe's read does not pass the front, which turns the clients away, and a node may be its own quorum. */
 static const char *departure(const json_t *figures)
 {
-    if (figure_holds(figures, "superseded"))
+    if (figure_holds(figures, .superseded))
         return "its cluster is superseded, because a standby site was promoted";
-    return figure_holds(figures, "leaves") ? "it leaves its cluster" : NULL;
+    return figure_holds(figures, .leaves) ? "it leaves its cluster" : NULL;
 }
 
 unsigned page_readyz(struct page *page)
@@ -116,7 +116,7 @@ unsigned page_can_stop(struct page *page)
         return page_refuse(page, HTTP_STATUS_SERVICE_UNAVAILABLE, "too many requests ask this node at once: try again");
     char why[CLUSTER_WHY_SIZE];
     json_t *reasons;
-    uint32_t node = figure_id(page->look.figures, "node");
+    uint32_t node = figure_id(page->look.figures, .node);
     enum cluster_outcome outcome = can_stop_ask(own_login(page), page->look.entrance.address, node, &reasons, NULL,
                                                 why);
     sem_post(&page->watch->surveys);

@@ -67,11 +67,11 @@ static int fetch(struct drawing *drawing, const json_t *node, char *why)
 {
     struct trace_part *part = &drawing->parts[drawing->count];
     struct cluster_link link;
-    cluster_link_init(&link, *drawing->login, figure_text(node, "address"));
+    cluster_link_init(&link, *drawing->login, figure_text(node, .address));
     enum cluster_outcome outcome = cluster_open(&link);
     if (outcome != CLUSTER_OK)
         return failure(&link, outcome, why);
-    part->node = figure_id(node, "node");
+    part->node = figure_id(node, .node);
     int error = compare_clocks(drawing, &link, &part->zero_ns, why);
     if (error == OK)
         error = ask(&link, drawing->group, drawing->seconds, &drawing->answers[drawing->count], why);
@@ -93,10 +93,10 @@ static int fetch_all(struct drawing *drawing, const json_t *nodes, char *why)
     int error = OK;
     FOR_EACH (node, nodes) {
         if (!survey_answered(node))
-            note_missing(drawing, figure_id(node, "node"), figure_text(node, "silent"));
-        else if (figure_find(figure_at(node, "groups"), "group", drawing->group) != NULL &&
+            note_missing(drawing, figure_id(node, .node), figure_text(node, .silent));
+        else if (figure_find(figure_list(node, .groups), .group, drawing->group) != NULL &&
                  (error = fetch(drawing, node, why)) != OK)
-            note_missing(drawing, figure_id(node, "node"), why);
+            note_missing(drawing, figure_id(node, .node), why);
     }
     return drawing->count > 0 ? OK : error;
 }
@@ -121,8 +121,8 @@ static bool read_all(struct drawing *drawing)
 static const json_t *group_named(const json_t *nodes, const char *name)
 {
     FOR_EACH (node, nodes)
-        FOR_EACH (group, figure_at(node, "groups"))
-            if (strcmp(figure_text(group, "name"), name) == 0)
+        FOR_EACH (group, figure_list(node, .groups))
+            if (strcmp(figure_text(group, .name), name) == 0)
                 return group;
     return NULL;
 }
@@ -133,9 +133,9 @@ static void set_title(struct drawing *drawing, const json_t *group)
     struct tm parts;
     if (gmtime_r(&(time_t){time(NULL) - drawing->seconds}, &parts) != NULL)
         strftime(from, sizeof from, "%F %T", &parts);
-    snprintf(title, sizeof title, "group %.40s: %u seconds from %s UTC", figure_text(group, "name"), drawing->seconds,
+    snprintf(title, sizeof title, "group %.40s: %u seconds from %s UTC", figure_text(group, .name), drawing->seconds,
              from);
-    trace_set_title(&drawing->whole, title, figure_text(group, "protocol"));
+    trace_set_title(&drawing->whole, title, figure_text(group, .protocol));
 }
 
 static int draw(FILE *out, const struct cluster_login *login, const json_t *nodes, const json_t *group,
@@ -144,7 +144,7 @@ static int draw(FILE *out, const struct cluster_login *login, const json_t *node
     struct heap *heap = heap_create_system((size_t)RECENT_HEAP_MIB << 20);
     if (heap == NULL)
         return ERROR_NO_MEMORY;
-    struct drawing drawing = {login, figure_id(group, "group"), seconds,
+    struct drawing drawing = {login, figure_id(group, .group), seconds,
                               .zero_ns = clock_monotone_ns() - seconds * NS_PER_S};
     trace_init(&drawing.whole, heap);
     set_title(&drawing, group);
