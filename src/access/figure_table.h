@@ -181,6 +181,7 @@ struct figure_table {
     /* ---- what the tools add to a node: cluster_survey, and tools/watch/survey.h ---- */
     as_text address, silent, read_failure, slow_unread, queues_unread; as_object foreign;
     as_truth refuses, portless, reads_tried, queues_cut;
+    as_list shown_groups; /* by `lockstep status` */
     as_list slow; as_s time_s; as_us took_us; as_text command;
     as_list queues; as_id db;
     struct { as_count ready, delayed, leased, dead, waiting; as_ms age; } *queue;

@@ -8,6 +8,8 @@
 
 /* Reads LOCKSTEP STATUS into an object that the caller frees. All its numbers are reals. */
 enum cluster_outcome cluster_status(struct cluster_link *link, json_t **out);
+/* The same for the node at "host:port", with this process's login and a connection of its own. */
+enum cluster_outcome cluster_status_at(const char *address, int timeout_ms, json_t **out, char why[CLUSTER_WHY_SIZE]);
 
 /* cluster_status, or a function that adds to its object. It is called on several threads at once. */
 typedef enum cluster_outcome cluster_reader(struct cluster_link *link, json_t **out);

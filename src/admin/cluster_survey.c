@@ -30,6 +30,16 @@ enum cluster_outcome cluster_status(struct cluster_link *link, json_t **out)
     return cluster_fail(link, CLUSTER_UNKNOWN, "the answer of %s is not the status of a node", link->address);
 }
 
+enum cluster_outcome cluster_status_at(const char *address, int timeout_ms, json_t **out, char why[CLUSTER_WHY_SIZE])
+{
+    struct cluster_link link;
+    cluster_link_init(&link, cluster_login_of_process(timeout_ms), address);
+    enum cluster_outcome outcome = cluster_status(&link, out);
+    cluster_close(&link);
+    memcpy(why, link.why, CLUSTER_WHY_SIZE);
+    return outcome;
+}
+
 struct visit {
     struct cluster_link link;
     cluster_reader *read;

@@ -4,7 +4,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "admin/node_view.h"
+#include "admin/cluster.h"
+#include "admin/figures.h"
 #include "base/error.h"
 #include "tools/cli.h"
 #include "tools/reach_options.h"
@@ -32,19 +33,29 @@ static uint32_t ask_to_raise(const char *address)
     return level;
 }
 
+/* 0: the node has none, and `why` says why. */
+static uint32_t level_at(const char *address, int timeout_ms, char why[CLUSTER_WHY_SIZE])
+{
+    json_t *status;
+    if (cluster_status_at(address, timeout_ms, &status, why) == CLUSTER_OK)
+        snprintf(why, CLUSTER_WHY_SIZE, "this is no member of the cluster, so it has no level: ask one");
+    uint32_t level = figure_id(status, .level);
+    json_decref(status);
+    return level;
+}
+
 static int show(const char *address, bool raises)
 {
-    static struct node_view view;
+    char why[CLUSTER_WHY_SIZE];
     uint32_t wanted = raises ? ask_to_raise(address) : 0;
     if (raises && wanted == 0)
         return CLI_FAILED;
     for (int look = 0; look < LOOKS_MAX; look++) {
-        if (!node_view_ask(&view, address, TIMEOUT_MS))
-            return fail(view.why);
-        if (view.level == 0)
-            return fail("this is no member of the cluster, so it has no level: ask one");
-        if (view.level >= wanted) {
-            printf("the cluster is at level %" PRIu32 "\n", view.level);
+        uint32_t reached = level_at(address, TIMEOUT_MS, why);
+        if (reached == 0)
+            return fail(why);
+        if (reached >= wanted) {
+            printf("the cluster is at level %" PRIu32 "\n", reached);
             return CLI_OK;
         }
         usleep(LOOK_US);
@@ -55,11 +66,11 @@ static int show(const char *address, bool raises)
 /* The first member of the list that answers. If there is none it is the last address, whose failure is then shown. */
 static void choose_member(char address[CLUSTER_ADDRESS_SIZE])
 {
-    static struct node_view view;
+    char why[CLUSTER_WHY_SIZE];
     const char *list = addresses_of_process();
     char next[CLUSTER_ADDRESS_SIZE];
     (void)addresses_next(&list, address, CLUSTER_ADDRESS_SIZE);
-    while (addresses_next(&list, next, sizeof next) && !(node_view_ask(&view, address, CHOOSE_MS) && view.level != 0))
+    while (addresses_next(&list, next, sizeof next) && level_at(address, CHOOSE_MS, why) == 0)
         memcpy(address, next, sizeof next);
 }
 

@@ -3,6 +3,7 @@
  * Asks one node, then all others that it names, by the addresses that they told it. Each row is what the node itself
  * says; suspicion is what the others think of it. */
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,7 +11,6 @@
 
 #include <jansson.h>
 
-#include "admin/node_view.h"
 #include "base/escape.h"
 #include "tools/cli.h"
 #include "tools/reach_options.h"
@@ -28,132 +28,151 @@ enum { ROWS_MAX = 17, TROUBLED_ROWS_MAX = 5 }; /* of a node; of one that has mor
 enum { SHARD_ROWS_MAX = 64 };
 
 struct cluster {
-    struct node_view *nodes;
-    size_t count;
-    json_t *shards;  /* shard_rows.h */
-    json_t *figures; /* of the nodes, in their order */
+    json_t *nodes;  /* of cluster_survey, each with its .shown_groups */
+    json_t *shards; /* shard_rows.h */
 };
 
-/* "2,3" or "-": who suspects the node, or does not reach it. */
-static void suspects_print(const struct cluster *cluster, uint32_t node, char *out, size_t size)
+static struct phrase escaped(const char *text)
 {
-    size_t length = 0;
-    snprintf(out, size, "-");
-    for (size_t i = 0; i < cluster->count; i++) {
-        const struct node_view *view = &cluster->nodes[i];
-        for (uint32_t j = 0; view->reachable && j < view->peer_count; j++) {
-            const struct peer_view *peer = &view->peers[j];
-            bool trusts = peer->connected && peer->suspicion == 0 && !peer->cut_off;
-            if (peer->node != node || trusts || length + 12 > size)
-                continue;
-            length += (size_t)snprintf(out + length, size - length, "%s%" PRIu32, length > 0 ? "," : "", view->node);
-        }
-    }
+    struct phrase phrase;
+    (void)escape_text(phrase.text, sizeof phrase.text, span_string(text), "");
+    return phrase;
 }
 
-static void add_row(struct table *table, const struct cluster *cluster, const struct node_view *node,
-                    const struct group_view *group)
+/* A node's text, fit for a terminal. It lasts until the end of the statement. */
+#define shown(object, path) escaped(figure_text(object, path)).text
+
+static bool votes(const json_t *group)
 {
-    char suspects[128], sync[32] = "-";
-    suspects_print(cluster, node->node, suspects, sizeof suspects);
-    if (node->last_fsync_us >= 0)
-        snprintf(sync, sizeof sync, "%" PRId64 " us", node->last_fsync_us);
-    table_row(table,
-              "%" PRIu32 "\t%s\t%" PRId64 "\t%s\t%s\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%s\t%s%s",
-              node->node, node->address, node->pid, group->name, group->role, group->term, group->commit,
-              group->applied, group->lag, sync, suspects, group->voter ? "" : " (does not vote)");
+    return figure(group, .voter) != 0;
+}
+
+/* Who suspects the node or does not reach it, as in "2,3". */
+static struct phrase suspects_of(const struct cluster *cluster, const json_t *node, const char *nobody)
+{
+    struct phrase ids = {""};
+    FOR_EACH (other, cluster->nodes) {
+        const json_t *peer = figure_find(figure_list(other, .peers), .node, figure_id(node, .node));
+        if (peer != NULL &&
+            (!figure_holds(peer, .connected) || figure_holds(peer, .suspicion) || figure_holds(peer, .cut_off)))
+            phrase_add(&ids, "%s%" PRIu32, ids.text[0] != '\0' ? "," : "", figure_id(other, .node));
+    }
+    return ids.text[0] != '\0' ? ids : phrase_of("%s", nobody);
+}
+
+static void add_row(struct table *table, const struct cluster *cluster, const json_t *node, const json_t *group)
+{
+    double sync_us = figure(node, .last_fsync_us);
+    table_row(table, "%" PRIu32 "\t%s\t%lld\t%s\t%s\t%lld\t%lld\t%lld\t%lld\t%s\t%s%s", figure_id(node, .node),
+              shown(node, .address), figure_integer(node, .pid), shown(group, .name), shown(group, .role),
+              figure_integer(group, .term), figure_integer(group, .commit), figure_integer(group, .applied),
+              figure_integer(group, .lag), sync_us >= 0 ? phrase_of("%.0f us", sync_us).text : "-",
+              suspects_of(cluster, node, "-").text, votes(group) ? "" : " (does not vote)");
 }
 
 /* The first group, some that are in trouble, and a line for all. */
-static void add_summary(struct table *table, const struct cluster *cluster, const struct node_view *node)
+static void add_summary(struct table *table, const struct cluster *cluster, const json_t *node, const json_t *groups)
 {
     uint32_t leads = 0, leaderless = 0, silent = 0, rows = 0;
-    for (const struct group_view *group = node->groups; group < node->groups + node->group_count; group++) {
-        leads += group->leader == node->node;
-        leaderless += group->leader == 0;
-        silent += !group->voter;
-        bool should_vote = !group->voter && group->source == 0;
-        if (group == node->groups || ((group->leader == 0 || should_vote) && rows++ < TROUBLED_ROWS_MAX))
+    FOR_EACH (group, groups) {
+        leads += figure_id(group, .leader) == figure_id(node, .node);
+        leaderless += !figure_holds(group, .leader);
+        silent += !votes(group);
+        bool should_vote = !votes(group) && !figure_holds(group, .source);
+        if (group_place == 0 || ((!figure_holds(group, .leader) || should_vote) && rows++ < TROUBLED_ROWS_MAX))
             add_row(table, cluster, node, group);
     }
     table_row(table,
-              "%" PRIu32 "\thas %" PRIu32 " groups: leads %" PRIu32 ", knows no leader of %" PRIu32
+              "%" PRIu32 "\thas %zu groups: leads %" PRIu32 ", knows no leader of %" PRIu32
               ", does not vote in %" PRIu32 "; --group NAME shows one",
-              node->node, node->group_count, leads, leaderless, silent);
+              figure_id(node, .node), json_array_size(groups), leads, leaderless, silent);
+}
+
+static void add_silent(struct table *table, const struct cluster *cluster, const json_t *node)
+{
+    uint32_t id = figure_id(node, .node);
+    struct phrase address = escaped(figure_text(node, .address)), why = escaped(figure_text(node, .silent)),
+                  suspects = suspects_of(cluster, node, "-");
+    if (figure_at(node, .foreign) != NULL)
+        table_row(table, "%" PRIu32 "\t%s\t%s", id, address.text, why.text);
+    else if (figure_holds(node, .portless))
+        table_row(table, "%" PRIu32 "\t-\tup  %s, so it was not asked (suspected by %s)", id, why.text, suspects.text);
+    else if (figure_holds(node, .refuses))
+        table_row(table, "%" PRIu32 "\t%s\tup  login refused: %s (suspected by %s)", id, address.text, why.text,
+                  suspects.text);
+    else
+        table_row(table, "%" PRIu32 "\t%s\tdown  %s (suspected by %s)", id,
+                  address.text[0] != '\0' ? address.text : "?", why.text, suspects.text);
 }
 
 static void print_table(const struct cluster *cluster)
 {
     struct table table = {.alignment = ""};
     table_row(&table, "NODE\tADDRESS\tPID\tGROUP\tROLE\tTERM\tCOMMIT\tAPPLIED\tLAG\tFSYNC\tSUSPECTED BY");
-    for (size_t i = 0; i < cluster->count; i++) {
-        const struct node_view *node = &cluster->nodes[i];
-        char suspects[128];
-        suspects_print(cluster, node->node, suspects, sizeof suspects);
-        if (node->foreign)
-            table_row(&table, "%" PRIu32 "\t%s\t%s", node->node, node->address, node->why);
-        else if (node->portless)
-            table_row(&table, "%" PRIu32 "\t-\tup  %s, so it was not asked (suspected by %s)", node->node, node->why,
-                      suspects);
-        else if (node->refuses)
-            table_row(&table, "%" PRIu32 "\t%s\tup  login refused: %s (suspected by %s)", node->node, node->address,
-                      node->why, suspects);
-        else if (!node->reachable)
-            table_row(&table, "%" PRIu32 "\t%s\tdown  %s (suspected by %s)", node->node,
-                      node->address[0] != '\0' ? node->address : "?", node->why, suspects);
-        else if (node->group_count > ROWS_MAX)
-            add_summary(&table, cluster, node);
+    FOR_EACH (node, cluster->nodes) {
+        const json_t *groups = figure_list(node, .shown_groups);
+        if (!survey_answered(node))
+            add_silent(&table, cluster, node);
+        else if (json_array_size(groups) > ROWS_MAX)
+            add_summary(&table, cluster, node, groups);
         else
-            for (uint32_t j = 0; j < node->group_count; j++)
-                add_row(&table, cluster, node, &node->groups[j]);
+            FOR_EACH (group, groups)
+                add_row(&table, cluster, node, group);
     }
     table_write(&table, false, stdout);
     table_clear(&table);
 }
 
-/* The group in which a replica is furthest behind; one whose lag is not known comes first. NULL: it has no copy. */
-static const struct group_view *latest_copy(const struct node_view *node)
+static long long lag_ms_of(const json_t *copy)
 {
-    const struct group_view *worst = NULL;
-    for (const struct group_view *group = node->groups; group < node->groups + node->group_count; group++)
-        if (strcmp(group->role, "replica") == 0 && (worst == NULL || (uint64_t)group->lag_ms > (uint64_t)worst->lag_ms))
+    return figure_at(copy, .lag_ms) != NULL ? figure_integer(copy, .lag_ms) : LLONG_MAX;
+}
+
+/* The group in which a replica is furthest behind; one whose lag is not known comes first. NULL: it has no copy. */
+static const json_t *latest_copy(const json_t *node)
+{
+    const json_t *worst = NULL;
+    FOR_EACH (group, figure_list(node, .shown_groups))
+        if (strcmp(figure_text(group, .role), "replica") == 0 && (worst == NULL || lag_ms_of(group) > lag_ms_of(worst)))
             worst = group;
     return worst;
 }
 
 static void print_replicas(const struct cluster *cluster)
 {
-    for (const struct node_view *node = cluster->nodes; node < cluster->nodes + cluster->count; node++) {
-        const struct group_view *group = node->reachable && node->replica ? latest_copy(node) : NULL;
+    FOR_EACH (node, cluster->nodes) {
+        const json_t *group = figure_holds(node, .replica) ? latest_copy(node) : NULL;
         if (group == NULL)
             continue;
-        printf("replica %" PRIu32 "%s%s ", node->node, node->site[0] != '\0' ? " at site " : "", node->site);
-        int64_t tenths = group->lag_ms / 100 + 1;
-        if (group->lag_ms < 0)
-            printf("has not caught up with group %s yet\n", group->name);
+        printf("replica %" PRIu32 "%s%s ", figure_id(node, .node),
+               figure_text(node, .site)[0] != '\0' ? " at site " : "", shown(node, .site));
+        long long tenths = lag_ms_of(group) / 100 + 1;
+        if (lag_ms_of(group) == LLONG_MAX)
+            printf("has not caught up with group %s yet\n", shown(group, .name));
         else
-            printf("is at most %.1f s behind (group %s, fed by node %" PRIu32 ")\n", (double)tenths / 10, group->name,
-                   group->source);
+            printf("is at most %.1f s behind (group %s, fed by node %" PRIu32 ")\n", (double)tenths / 10,
+                   shown(group, .name), figure_id(group, .source));
     }
 }
 
 static void print_builds(const struct cluster *cluster)
 {
-    for (const struct node_view *node = cluster->nodes; node < cluster->nodes + cluster->count; node++) {
-        if (!node->reachable)
+    FOR_EACH (node, cluster->nodes) {
+        uint32_t id = figure_id(node, .node), level = figure_id(node, .level), newest = figure_id(node, .level_newest);
+        if (!survey_answered(node))
             continue;
-        printf("node %" PRIu32 " runs %s (commit %s, levels 1 to %" PRIu32 ")", node->node, node->release,
-               node->commit[0] != '\0' ? node->commit : "unknown", node->level_newest);
-        if (node->level != 0)
-            printf(" at level %" PRIu32, node->level);
-        bool holds = node->level_held_by == node->node && node->level < node->level_newest;
+        printf("node %" PRIu32 " runs %s (commit %s, levels 1 to %" PRIu32 ")", id, shown(node, .version),
+               figure_text(node, .build_commit)[0] != '\0' ? shown(node, .build_commit) : "unknown", newest);
+        if (level != 0)
+            printf(" at level %" PRIu32, level);
+        bool holds = figure_id(node, .level_held_by) == id && level < newest;
         puts(holds ? ", and holds it until `lockstep level raise`" : "");
     }
 }
 
 static void print_fronts(const struct cluster *cluster)
 {
-    FOR_EACH (node, cluster->figures)
+    FOR_EACH (node, cluster->nodes)
         FOR_EACH (front, figure_list(node, .fronts)) {
             uint32_t port = figure_id(front, .port), tls_port = figure_id(front, .tls_port);
             if (figure_at(front, .name_taken) != NULL) {
@@ -179,12 +198,12 @@ static void print_routes(const struct cluster *cluster)
 {
     const char *name;
     json_t *counts;
-    FOR_EACH (node, cluster->figures)
+    FOR_EACH (node, cluster->nodes)
         json_object_foreach (figure_at(node, .routes), name, counts) {
-            char shown[1100];
-            (void)escape_text(shown, sizeof shown, span_string(name), "");
+            char route[1100];
+            (void)escape_text(route, sizeof route, span_string(name), "");
             printf("node %" PRIu32 " runs the route %s; moved: %.0f, dropped: %.0f, dead letters: %.0f\n",
-                   figure_id(node, .node), shown, figure(counts, .moved), figure(counts, .dropped),
+                   figure_id(node, .node), route, figure(counts, .moved), figure(counts, .dropped),
                    figure(counts, .dead));
         }
 }
@@ -192,113 +211,131 @@ static void print_routes(const struct cluster *cluster)
 /* Who does not take part yet, and what it waits for. */
 static void print_waits(const struct cluster *cluster)
 {
-    for (size_t i = 0; i < cluster->count; i++)
-        if (cluster->nodes[i].reachable && cluster->nodes[i].waits[0] != '\0')
-            printf("node %" PRIu32 " waits: %s\n", cluster->nodes[i].node, cluster->nodes[i].waits);
+    FOR_EACH (node, cluster->nodes)
+        if (figure_text(node, .waits)[0] != '\0')
+            printf("node %" PRIu32 " waits: %s\n", figure_id(node, .node), shown(node, .waits));
 }
 
-/* Who refuses whom, who speaks something else, whose address is wrong. */
+/* Sentences about who refuses whom, who speaks something else, and whose address is wrong. */
+static json_t *troubles_of(const json_t *node)
+{
+    json_t *troubles = json_array();
+    if (figure_text(node, .trouble)[0] != '\0')
+        json_array_append_new(troubles, json_string(shown(node, .trouble)));
+    FOR_EACH (peer, figure_list(node, .peers))
+        if (figure_text(peer, .trouble)[0] != '\0')
+            json_array_append_new(troubles, json_string(shown(peer, .trouble)));
+    return troubles;
+}
+
 static void print_troubles(const struct cluster *cluster)
 {
-    for (size_t i = 0; i < cluster->count; i++) {
-        const struct node_view *node = &cluster->nodes[i];
-        if (node->reachable && node->trouble[0] != '\0')
-            printf("node %" PRIu32 ": %s\n", node->node, node->trouble);
-        for (uint32_t j = 0; node->reachable && j < node->peer_count; j++)
-            if (node->peers[j].trouble[0] != '\0')
-                printf("node %" PRIu32 ": %s\n", node->node, node->peers[j].trouble);
+    FOR_EACH (node, cluster->nodes) {
+        json_t *troubles = troubles_of(node);
+        FOR_EACH (trouble, troubles)
+            printf("node %" PRIu32 ": %s\n", figure_id(node, .node), json_string_value(trouble));
+        json_decref(troubles);
     }
+}
+
+/* A gateway has no majority to compare its clock with. */
+static long long clock_error_ms_of(const json_t *node)
+{
+    return figure_holds(node, .gateway) ? 0 : figure_integer(node, .clock_error_ms);
 }
 
 static void print_clocks(const struct cluster *cluster)
 {
-    clock_summary_print(stdout, cluster->figures);
-    for (size_t i = 0; i < cluster->count; i++) {
-        int64_t error_ms = cluster->nodes[i].clock_error_ms;
-        if (error_ms != 0)
-            printf("node %" PRIu32 "'s clock is %.1f s %s the others'\n", cluster->nodes[i].node,
-                   (double)(error_ms < 0 ? -error_ms : error_ms) / 1000, error_ms < 0 ? "behind" : "ahead of");
-    }
+    clock_summary_print(stdout, cluster->nodes);
+    FOR_EACH (node, cluster->nodes)
+        if (clock_error_ms_of(node) != 0)
+            printf("node %" PRIu32 "'s clock is %.1f s %s the others'\n", figure_id(node, .node),
+                   (double)llabs(clock_error_ms_of(node)) / 1000, clock_error_ms_of(node) < 0 ? "behind" : "ahead of");
 }
 
 /* What gateways found out about nodes. */
 static void print_wrong_answers(const struct cluster *cluster)
 {
-    for (size_t i = 0; i < cluster->count; i++) {
-        const struct node_view *view = &cluster->nodes[i];
-        for (uint32_t j = 0; view->reachable && j < view->peer_count; j++)
-            if (view->peers[j].wrong_answers > 0)
-                printf("gateway %" PRIu32 ": node %" PRIu32 " gave a wrong answer to %" PRIu64 " requests\n", view->node,
-                       view->peers[j].node, view->peers[j].wrong_answers);
-    }
+    FOR_EACH (node, cluster->nodes)
+        FOR_EACH (peer, figure_list(node, .peers))
+            if (figure_holds(peer, .wrong_answers))
+                printf("gateway %" PRIu32 ": node %" PRIu32 " gave a wrong answer to %lld requests\n",
+                       figure_id(node, .node), figure_id(peer, .node), figure_integer(peer, .wrong_answers));
 }
 
 /* A node that lags or is cut off still has transactions that have ended. */
-static const struct node_view *furthest_in(const struct cluster *cluster, const char *name)
+static const json_t *furthest_in(const struct cluster *cluster, const char *name)
 {
-    const struct node_view *furthest = NULL;
-    uint64_t applied = 0;
-    for (const struct node_view *node = cluster->nodes; node < cluster->nodes + cluster->count; node++)
-        for (const struct group_view *group = node->groups; group < node->groups + node->group_count; group++)
-            if (node->reachable && strcmp(group->name, name) == 0 && group->applied > applied) {
+    const json_t *furthest = NULL;
+    double applied = 0;
+    FOR_EACH (node, cluster->nodes)
+        FOR_EACH (group, figure_list(node, .shown_groups))
+            if (strcmp(figure_text(group, .name), name) == 0 && figure(group, .applied) > applied) {
                 furthest = node;
-                applied = group->applied;
+                applied = figure(group, .applied);
             }
     return furthest;
 }
 
 static void print_transactions(const struct cluster *cluster)
 {
-    for (const struct node_view *node = cluster->nodes; node < cluster->nodes + cluster->count; node++)
-        for (uint32_t i = 0; i < node->transaction_count; i++) {
-            const struct transaction_view *it = &node->transactions[i];
-            if (furthest_in(cluster, it->group) == node)
-                printf("transaction %s in group %s: %s, %.1f s old, waits for %s; keys held: %" PRIu64
-                       ", commands waiting: %" PRIu64 "\n",
-                       it->id, it->group, it->state, (double)it->age_ms / 1000, it->waits_for, it->keys, it->waiters);
-        }
+    FOR_EACH (node, cluster->nodes)
+        FOR_EACH (it, figure_list(node, .transactions))
+            if (furthest_in(cluster, figure_text(it, .transaction->group)) == node)
+                printf("transaction %s in group %s: %s, %.1f s old, waits for %s; keys held: %lld, commands waiting: "
+                       "%lld\n",
+                       shown(it, .id), shown(it, .transaction->group), shown(it, .state), figure(it, .age_ms) / 1000,
+                       shown(it, .waits_for), figure_integer(it, .keys), figure_integer(it, .waiters));
 }
 
-static json_t *transactions_json(const struct node_view *node)
+/* ---- JSON ---- */
+
+/* Gives `to` those figures of `from`, as texts or whole numbers. Those that are missing become "" or 0. */
+static json_t *copied(json_t *to, const json_t *from, const struct figure *figures)
+{
+    for (; figures->path != NULL; figures++) {
+        const json_t *value = figure_in(from, *figures);
+        json_object_set_new(to, figure_name(*figures),
+                            (figures->kind & FIGURE_TEXT) != 0 ? json_string(escaped(figure_text_of(value)).text)
+                                                               : json_integer(figure_integer_of(value)));
+    }
+    return to;
+}
+#define COPY(to, from, ...) copied(to, from, (const struct figure[]){__VA_ARGS__, {}})
+
+static json_t *transactions_json(const json_t *node)
 {
     json_t *transactions = json_array();
-    for (uint32_t i = 0; i < node->transaction_count; i++) {
-        const struct transaction_view *it = &node->transactions[i];
-        json_array_append_new(transactions, json_pack("{s:s, s:s, s:s, s:I, s:s, s:I, s:I}", "id", it->id, "group",
-                                                      it->group, "state", it->state, "age_ms", (json_int_t)it->age_ms,
-                                                      "waits_for", it->waits_for, "keys", (json_int_t)it->keys,
-                                                      "waiters", (json_int_t)it->waiters));
-    }
+    FOR_EACH (it, figure_list(node, .transactions))
+        json_array_append_new(transactions,
+                              COPY(json_object(), it, FIGURE(.id), FIGURE(.transaction->group), FIGURE(.state),
+                                   FIGURE(.age_ms), FIGURE(.waits_for), FIGURE(.keys), FIGURE(.waiters)));
     return transactions;
 }
 
-static json_t *wrong_answers_json(const struct node_view *view)
+static json_t *wrong_answers_json(const json_t *node)
 {
     json_t *wrong = json_object();
-    for (uint32_t i = 0; i < view->peer_count; i++) {
-        char node[16];
-        snprintf(node, sizeof node, "%" PRIu32, view->peers[i].node);
-        if (view->peers[i].wrong_answers > 0)
-            json_object_set_new(wrong, node, json_integer((json_int_t)view->peers[i].wrong_answers));
-    }
+    FOR_EACH (peer, figure_list(node, .peers))
+        if (figure_holds(peer, .wrong_answers))
+            json_object_set_new(wrong, amount_of_count(figure(peer, .node)).text,
+                                json_integer(figure_integer(peer, .wrong_answers)));
     return wrong;
 }
 
-static json_t *groups_json(const struct node_view *node)
+static json_t *groups_json(const json_t *node)
 {
     json_t *groups = json_array();
-    for (uint32_t i = 0; i < node->group_count; i++) {
-        const struct group_view *group = &node->groups[i];
-        json_array_append_new(groups, json_pack("{s:I, s:s, s:s, s:I, s:I, s:I, s:I, s:I, s:b, s:I}", "group",
-                                                (json_int_t)group->group, "name", group->name, "role", group->role,
-                                                "term", (json_int_t)group->term, "leader", (json_int_t)group->leader,
-                                                "commit", (json_int_t)group->commit, "applied",
-                                                (json_int_t)group->applied, "lag", (json_int_t)group->lag, "voter",
-                                                (int)group->voter, "instance", (json_int_t)group->instance));
-        if (group->source != 0)
-            json_object_set_new(json_array_get(groups, i), "source", json_integer(group->source));
-        if (group->lag_ms >= 0)
-            json_object_set_new(json_array_get(groups, i), "lag_ms", json_integer(group->lag_ms));
+    FOR_EACH (group, figure_list(node, .shown_groups)) {
+        json_t *row = COPY(json_object(), group, FIGURE(.group), FIGURE(.name), FIGURE(.role), FIGURE(.term),
+                           FIGURE(.leader), FIGURE(.commit), FIGURE(.applied), FIGURE(.lag));
+        figure_set(row, .voter, json_boolean(votes(group)));
+        COPY(row, group, FIGURE(.instance));
+        if (figure_holds(group, .source))
+            COPY(row, group, FIGURE(.source));
+        if (figure_at(group, .lag_ms) != NULL)
+            COPY(row, group, FIGURE(.lag_ms));
+        json_array_append_new(groups, row);
     }
     return groups;
 }
@@ -312,61 +349,42 @@ static json_t *shards_json(const struct cluster *cluster, uint32_t node)
     return shards;
 }
 
-/* The same sentences as print_troubles. */
-static json_t *troubles_json(const struct node_view *node)
+static void add_answer(json_t *object, const struct cluster *cluster, const json_t *node)
 {
-    json_t *troubles = json_array();
-    if (node->trouble[0] != '\0')
-        json_array_append_new(troubles, json_string(node->trouble));
-    for (uint32_t i = 0; i < node->peer_count; i++)
-        if (node->peers[i].trouble[0] != '\0')
-            json_array_append_new(troubles, json_string(node->peers[i].trouble));
-    return troubles;
+    COPY(object, node, FIGURE(.pid));
+    json_object_set_new(object, "release", json_string(shown(node, .version)));
+    COPY(object, node, FIGURE(.build_commit), FIGURE(.level), FIGURE(.level_newest), FIGURE(.level_held_by),
+         FIGURE(.last_fsync_us));
+    if (figure_holds(node, .replica))
+        COPY(object, node, FIGURE(.site));
+    json_object_set_new(object, "site_lacks", site_lacks_of(cluster->nodes, node));
+    figure_set(object, .groups, groups_json(node));
+    figure_set(object, .transactions, transactions_json(node));
+    figure_set(object, .clock_error_ms, json_integer(clock_error_ms_of(node)));
+    figure_set(object, .clock, json_incref(figure_at(node, .clock)));
+    figure_set(object, .fronts, json_incref(figure_at(node, .fronts)));
+    figure_set(object, .routes, json_incref(figure_at(node, .routes)));
+    json_object_set_new(object, "troubles", troubles_of(node));
+    COPY(object, node, FIGURE(.waits));
+    figure_set(object, .superseded, figure_holds(node, .superseded) ? json_true() : NULL);
+    json_object_set_new(object, "wrong_answers_of", wrong_answers_json(node));
 }
 
 static void print_json(const struct cluster *cluster)
 {
     json_t *nodes = json_array();
-    for (size_t i = 0; i < cluster->count; i++) {
-        const struct node_view *node = &cluster->nodes[i];
-        char suspects[128];
-        suspects_print(cluster, node->node, suspects, sizeof suspects);
-        json_t *object = json_pack("{s:I, s:s, s:b, s:s}", "node", (json_int_t)node->node, "address", node->address,
-                                   "reachable", (int)node->reachable, "suspected_by",
-                                   strcmp(suspects, "-") == 0 ? "" : suspects);
-        if (node->reachable) {
-            json_object_set_new(object, "pid", json_integer(node->pid));
-            json_object_set_new(object, "release", json_string(node->release));
-            json_object_set_new(object, "build_commit", json_string(node->commit));
-            json_object_set_new(object, "level", json_integer(node->level));
-            json_object_set_new(object, "level_newest", json_integer(node->level_newest));
-            json_object_set_new(object, "level_held_by", json_integer(node->level_held_by));
-            json_object_set_new(object, "last_fsync_us", json_integer(node->last_fsync_us));
-            if (node->replica)
-                json_object_set_new(object, "site", json_string(node->site));
-            json_t *lacks = site_lacks_of(cluster->figures, json_array_get(cluster->figures, i));
-            if (lacks != NULL)
-                json_object_set_new(object, "site_lacks", lacks);
-            json_object_set_new(object, "groups", groups_json(node));
-            json_object_set_new(object, "transactions", transactions_json(node));
-            json_object_set_new(object, "clock_error_ms", json_integer(node->clock_error_ms));
-            json_object_set(object, "clock", figure_at(json_array_get(cluster->figures, i), .clock));
-            json_object_set(object, "fronts", figure_at(json_array_get(cluster->figures, i), .fronts));
-            json_object_set(object, "routes", figure_at(json_array_get(cluster->figures, i), .routes));
-            json_object_set_new(object, "troubles", troubles_json(node));
-            json_object_set_new(object, "waits", json_string(node->waits));
-            if (figure_holds(json_array_get(cluster->figures, i), .superseded))
-                json_object_set_new(object, "superseded", json_true());
-            json_object_set_new(object, "wrong_answers_of", wrong_answers_json(node));
-        } else {
-            json_object_set_new(object, "why", json_string(node->why));
-            if (node->refuses)
-                json_object_set_new(object, "refuses", json_true());
-            if (node->portless)
-                json_object_set_new(object, "portless", json_true());
-        }
+    FOR_EACH (node, cluster->nodes) {
+        json_t *object = COPY(json_object(), node, FIGURE(.node), FIGURE(.address));
+        json_object_set_new(object, "reachable", json_boolean(survey_answered(node)));
+        json_object_set_new(object, "suspected_by", json_string(suspects_of(cluster, node, "").text));
+        if (survey_answered(node))
+            add_answer(object, cluster, node);
+        else
+            figure_set(object, .why, json_string(shown(node, .silent)));
+        figure_set(object, .refuses, figure_holds(node, .refuses) ? json_true() : NULL);
+        figure_set(object, .portless, figure_holds(node, .portless) ? json_true() : NULL);
         if (json_array_size(cluster->shards) > 0)
-            json_object_set_new(object, "shards", shards_json(cluster, node->node));
+            figure_set(object, .shards, shards_json(cluster, figure_id(node, .node)));
         json_array_append_new(nodes, object);
     }
     json_dumpf(nodes, stdout, JSON_INDENT(2));
@@ -374,36 +392,38 @@ static void print_json(const struct cluster *cluster)
     json_decref(nodes);
 }
 
-static bool knows_all_leaders(const struct node_view *node)
+/* ---- the verdict ---- */
+
+/* A member of a group that has one log should know its leader. */
+static bool knows_all_leaders(const json_t *node)
 {
-    for (uint32_t i = 0; i < node->group_count; i++)
-        if (node->groups[i].ordered && node->groups[i].leader == 0)
+    FOR_EACH (group, figure_list(node, .shown_groups))
+        if (figure_holds(group, .ordered) && figure(group, .member) != 0 && !figure_holds(group, .leader))
             return false;
     return true;
 }
 
-/* Of a node without a port for clients, only the others can tell. */
-static bool is_up(const struct cluster *cluster, const struct node_view *node)
+/* A gateway names itself as the leader of `default` for as long as it reaches enough members to serve. */
+static bool lacks_quorum(const json_t *node)
 {
-    char suspects[128];
-    if (!node->portless)
-        return node->reachable;
-    suspects_print(cluster, node->node, suspects, sizeof suspects);
-    return strcmp(suspects, "-") == 0;
+    const json_t *first = json_array_get(figure_list(node, .groups), 0);
+    return figure_holds(node, .gateway) && first != NULL && !figure_holds(first, .leader);
+}
+
+/* Of a node without a port for clients, only the others can tell. */
+static bool is_up(const struct cluster *cluster, const json_t *node)
+{
+    return figure_holds(node, .portless) ? suspects_of(cluster, node, "").text[0] == '\0' : survey_answered(node);
 }
 
 static int verdict(const struct cluster *cluster)
 {
     bool leader = false;
-    FOR_EACH (node, cluster->figures)
-        if (figure_holds(node, .superseded))
+    FOR_EACH (node, cluster->nodes) {
+        if (figure_holds(node, .superseded) || !is_up(cluster, node) || !knows_all_leaders(node) || lacks_quorum(node))
             return CLI_FAILED;
-    for (size_t i = 0; i < cluster->count; i++) {
-        if (!is_up(cluster, &cluster->nodes[i]) || !knows_all_leaders(&cluster->nodes[i]) ||
-            cluster->nodes[i].lacks_quorum)
-            return CLI_FAILED;
-        for (uint32_t j = 0; j < cluster->nodes[i].group_count; j++)
-            leader = leader || cluster->nodes[i].groups[j].leader != 0;
+        FOR_EACH (group, figure_list(node, .shown_groups))
+            leader |= figure_holds(group, .leader);
     }
     return leader ? CLI_OK : CLI_FAILED;
 }
@@ -411,7 +431,7 @@ static int verdict(const struct cluster *cluster)
 /* Such a cluster serves, so the exit status does not change. */
 static void print_degraded(const struct cluster *cluster)
 {
-    json_t *groups = groups_of(cluster->figures);
+    json_t *groups = groups_of(cluster->nodes);
     FOR_EACH (group, groups)
         if (figure(group, .asked_k) > figure(group, .k))
             printf("group %s is degraded: it has k = %.0f, and was set up with k = %.0f; `lockstep doctor` says what "
@@ -422,17 +442,18 @@ static void print_degraded(const struct cluster *cluster)
 
 static void print_verdict(const struct cluster *cluster)
 {
-    FOR_EACH (node, cluster->figures)
+    FOR_EACH (node, cluster->nodes)
         if (figure_holds(node, .superseded))
             printf("node %" PRIu32 " refuses all reads and writes, because a standby site was promoted; send the "
                    "clients there\n",
                    figure_id(node, .node));
-    for (const struct node_view *node = cluster->nodes; node < cluster->nodes + cluster->count; node++)
-        if (node->lacks_quorum)
+    FOR_EACH (node, cluster->nodes)
+        if (lacks_quorum(node))
             printf("gateway %" PRIu32 " is connected with too few nodes to serve; `lockstep doctor` says why\n",
-                   node->node);
+                   figure_id(node, .node));
         else if (!knows_all_leaders(node))
-            printf("node %" PRIu32 " knows no leader of one or more groups; `lockstep doctor` says why\n", node->node);
+            printf("node %" PRIu32 " knows no leader of one or more groups; `lockstep doctor` says why\n",
+                   figure_id(node, .node));
 }
 
 /* A member that is cut off knows nothing of what it has missed, so its lag is measured against the other members.
@@ -443,7 +464,7 @@ static bool measure_lag(const json_t *node, const json_t *groups)
     FOR_EACH (own, figure_list(node, .groups)) {
         double lag = figure(figure_find(groups, .group, figure_id(own, .group)), .commit) - figure(own, .applied);
         if (figure_holds(own, .ordered) && lag > figure(own, .lag)) {
-            json_object_set_new(own, "lag", json_real(lag));
+            figure_set(own, .lag, json_real(lag));
             is_more = true;
         }
     }
@@ -452,12 +473,11 @@ static bool measure_lag(const json_t *node, const json_t *groups)
 
 static void read_groups_again(json_t *node)
 {
-    struct cluster_link link;
-    json_t *again = NULL;
-    cluster_link_init(&link, cluster_login_of_process(TIMEOUT_MS), figure_text(node, .address));
-    if (cluster_status(&link, &again) == CLUSTER_OK && figure(again, .node) == figure(node, .node))
-        json_object_set(node, "groups", figure_at(again, .groups));
-    cluster_close(&link);
+    char why[CLUSTER_WHY_SIZE];
+    json_t *again;
+    if (cluster_status_at(figure_text(node, .address), TIMEOUT_MS, &again, why) == CLUSTER_OK &&
+        figure(again, .node) == figure(node, .node))
+        figure_set(node, .groups, json_incref(figure_at(again, .groups)));
     json_decref(again);
 }
 
@@ -482,19 +502,19 @@ static void measure_lags(const json_t *nodes)
     json_decref(groups);
 }
 
-/* False: no node has it. */
-static bool keep_group(struct cluster *cluster, const char *name)
+/* Shows the group with that name, or all for NULL. False: no node has it. */
+static bool show_only(struct cluster *cluster, const char *name)
 {
-    bool found = false;
-    for (struct node_view *node = cluster->nodes; node < cluster->nodes + cluster->count; node++) {
-        uint32_t kept = 0;
-        for (uint32_t i = 0; i < node->group_count; i++)
-            if (strcmp(node->groups[i].name, name) == 0)
-                node->groups[kept++] = node->groups[i];
-        node->group_count = kept;
-        found |= kept > 0;
+    bool found = name == NULL;
+    FOR_EACH (node, cluster->nodes) {
+        json_t *groups = json_array();
+        FOR_EACH (group, figure_list(node, .groups))
+            if (name == NULL || strcmp(figure_text(group, .name), name) == 0)
+                json_array_append(groups, group);
+        found |= json_array_size(groups) > 0;
+        figure_set(node, .shown_groups, groups);
     }
-    for (size_t i = json_array_size(cluster->shards); i-- > 0;)
+    for (size_t i = json_array_size(cluster->shards); name != NULL && i-- > 0;)
         if (strcmp(figure_text(json_array_get(cluster->shards, i), .name), name) != 0)
             json_array_remove(cluster->shards, i);
     return found;
@@ -516,32 +536,12 @@ static int complain(enum cluster_outcome outcome, const char *why)
     return CLI_FAILED;
 }
 
-/* The caller frees the nodes, the shards and the figures. */
-static enum cluster_outcome read_cluster(struct cluster *out, char why[CLUSTER_WHY_SIZE])
-{
-    json_t *nodes;
-    enum cluster_outcome outcome = cluster_survey(cluster_login_of_process(TIMEOUT_MS), addresses_of_process(),
-                                                  cluster_status, &nodes, why);
-    if (outcome != CLUSTER_OK)
-        return outcome;
-    measure_lags(nodes);
-    out->count = json_array_size(nodes);
-    out->nodes = calloc(out->count, sizeof *out->nodes);
-    for (size_t i = 0; out->nodes != NULL && i < out->count; i++)
-        node_view_read(&out->nodes[i], json_array_get(nodes, i));
-    out->shards = out->nodes != NULL ? shard_rows_of(nodes) : NULL;
-    out->figures = out->nodes != NULL ? json_incref(nodes) : NULL;
-    json_decref(nodes);
-    snprintf(why, CLUSTER_WHY_SIZE, "there is no memory for the answers");
-    return out->nodes != NULL ? CLUSTER_OK : CLUSTER_REFUSED;
-}
-
 static void print_cluster(const struct cluster *cluster)
 {
     print_table(cluster);
     shard_rows_print(stdout, cluster->shards, SHARD_ROWS_MAX);
     print_replicas(cluster);
-    site_lacks_print(stdout, cluster->figures);
+    site_lacks_print(stdout, cluster->nodes);
     print_builds(cluster);
     print_fronts(cluster);
     print_routes(cluster);
@@ -561,22 +561,24 @@ static int show(const struct wish *wish, bool last)
 {
     struct cluster cluster;
     char why[CLUSTER_WHY_SIZE];
-    enum cluster_outcome outcome = read_cluster(&cluster, why);
+    enum cluster_outcome outcome = cluster_survey(cluster_login_of_process(TIMEOUT_MS), addresses_of_process(),
+                                                  cluster_status, &cluster.nodes, why);
     if (outcome != CLUSTER_OK)
         return !last && cluster_may_pass(outcome) ? TRY_AGAIN : complain(outcome, why);
-    bool found = wish->group == NULL || keep_group(&cluster, wish->group);
+    measure_lags(cluster.nodes);
+    cluster.shards = shard_rows_of(cluster.nodes);
+    bool found = show_only(&cluster, wish->group);
     int result = verdict(&cluster);
     if (result != CLI_OK && !last)
         result = TRY_AGAIN;
     else if (!found)
         fprintf(stderr, "lockstep status: no node that answers has a group '%s'; GROUP.LIST names them\n", wish->group);
     else if (wish->clocks && !wish->json)
-        clock_rows_print(stdout, cluster.figures);
+        clock_rows_print(stdout, cluster.nodes);
     else
         (wish->json ? print_json : print_cluster)(&cluster);
-    free(cluster.nodes);
     json_decref(cluster.shards);
-    json_decref(cluster.figures);
+    json_decref(cluster.nodes);
     return result;
 }
 

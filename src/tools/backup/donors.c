@@ -5,7 +5,8 @@
 #include <stdlib.h>
 
 #include "admin/figures.h"
-#include "admin/node_view.h"
+#include "admin/cluster.h"
+#include "base/escape.h"
 #include "base/key_slot.h"
 #include "tools/backup/donors_ask.h"
 #include "tools/common/remote.h"
@@ -216,17 +217,18 @@ static void count_witnesses(struct donors *donors, const struct tally *tally)
  * cluster that the node says it is of, or 0. */
 static uint64_t find_others(struct donors *donors, uint32_t place)
 {
-    static struct node_view view;
     struct donor *donor = &donors->list[place];
     json_t *status;
     if ((donors->witnesses > 1 && donors->named > 1) || donors_connect(donors, donor) != CLUSTER_OK ||
         cluster_status(&donor->link, &status) != CLUSTER_OK)
         return 0;
-    node_view_read(&view, status);
     uint64_t cluster = strtoull(figure_text(status, .cluster_id), NULL, 16);
+    FOR_EACH (peer, figure_list(status, .peers)) {
+        char address[CLUSTER_ADDRESS_SIZE];
+        (void)escape_text(address, sizeof address, span_string(figure_text(peer, .client_address)), "");
+        donors_add(donors, address, strlen(address));
+    }
     json_decref(status);
-    for (uint32_t i = 0; i < view.peer_count; i++)
-        donors_add(donors, view.peers[i].address, strlen(view.peers[i].address));
     return cluster;
 }
 

@@ -128,10 +128,10 @@ static void find_others(struct shard_client *client)
 {
     json_t *reply = shard_ask(client, (const char *const[]){"MEMBER.LIST", NULL});
     json_t *list = json_is_string(reply) ? json_loads(json_string_value(reply), JSON_DECODE_INT_AS_REAL, NULL) : NULL;
-    const json_t *nodes = figure_at(list, .nodes);
-    for (size_t i = 0, size = 0; i < json_array_size(nodes); i++) {
-        const char *address = json_string_value(figure_at(json_array_get(nodes, i), .client_address));
-        if (address != NULL && size + strlen(address) + 1 < sizeof client->others)
+    size_t size = 0;
+    FOR_EACH (node, figure_list(list, .nodes)) {
+        const char *address = figure_text(node, .client_address);
+        if (size + strlen(address) + 1 < sizeof client->others)
             size += (size_t)sprintf(client->others + size, "%s ", address);
     }
     json_decref(list);

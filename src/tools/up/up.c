@@ -10,7 +10,8 @@
 
 #include "access/broker_link.h"
 #include "access/service_group.h"
-#include "admin/node_view.h"
+#include "admin/cluster.h"
+#include "admin/figures.h"
 #include "base/error.h"
 #include "tools/cli.h"
 #include "tools/server/serve.h"
@@ -55,18 +56,23 @@ struct up {
 
 /* ---- looking at the cluster ---- */
 
-/* Asks one of our processes what it knows; false when nobody answers, or somebody else who has its port. A node that
- * refuses the login does not tell its process id. It is ours if our process has lived for a while, because a process
- * whose port is taken ends at once. */
-static bool ask_own(const struct up_node *node, struct node_view *out)
+/* Asks one of our processes what it knows; NULL when nobody answers, or somebody else who has its port. A node that
+ * refuses the login has only the figure .refuses, and no process id. It is ours if our process has lived for a while,
+ * because a process whose port is taken ends at once. The caller frees the result. */
+static json_t *ask_own(const struct up_node *node)
 {
-    char address[32];
+    char address[32], why[CLUSTER_WHY_SIZE];
+    json_t *status;
     snprintf(address, sizeof address, "127.0.0.1:%d", node->port);
     if (node->pid == 0)
-        return false;
-    if (node_view_ask(out, address, ASK_TIMEOUT_MS))
-        return out->pid == node->pid;
-    return out->denied && clock_monotone_ns() - node->started_ns > SETTLED_MS * NS_PER_MS;
+        return NULL;
+    if (cluster_status_at(address, ASK_TIMEOUT_MS, &status, why) == CLUSTER_DENIED &&
+        clock_monotone_ns() - node->started_ns > SETTLED_MS * NS_PER_MS)
+        return json_pack("{s:b}", FIGURE_NAME(.refuses), true);
+    if (figure_integer(status, .pid) == node->pid)
+        return status;
+    json_decref(status);
+    return NULL;
 }
 
 /* Do all processes run, as far as one can know? One that has ended once is to show first that it stays this time. */
@@ -110,22 +116,25 @@ static enum cluster_outcome try_read(struct cluster_login login, const struct up
  */
 static bool serves(const struct up_node *node)
 {
-    struct node_view view;
-    if (!ask_own(node, &view))
+    json_t *status = ask_own(node);
+    if (status == NULL)
         return false;
     struct cluster_login login = cluster_login_of_process(ASK_TIMEOUT_MS);
-    if (view.denied)
+    if (figure_holds(status, .refuses))
         login.user = login.password = NULL;
+    json_decref(status);
     enum cluster_outcome outcome = try_read(login, node);
     return outcome == CLUSTER_OK || outcome == CLUSTER_DENIED;
 }
 
-static bool knows_leader_of(const struct node_view *view, const char *name)
+static bool may_know_leader_of(const struct up_node *node, const char *name)
 {
-    for (uint32_t i = 0; i < view->group_count; i++)
-        if (strcmp(view->groups[i].name, name) == 0)
-            return view->groups[i].leader != 0;
-    return false;
+    json_t *status = ask_own(node);
+    bool knows = figure_holds(status, .refuses);
+    FOR_EACH (group, figure_list(status, .groups))
+        knows |= strcmp(figure_text(group, .name), name) == 0 && figure_holds(group, .leader);
+    json_decref(status);
+    return knows;
 }
 
 /* The nodes create the group of a front by themselves. If they cannot, or a node is no member of it, the wait ends
@@ -134,11 +143,10 @@ static bool is_served(const struct up_cluster *cluster, const char *group)
 {
     for (int i = 0; i < cluster->count; i++) {
         const struct up_node *node = &cluster->nodes[i];
-        struct node_view view;
         if (node->removed || up_node_follows(cluster, node) ||
             clock_monotone_ns() - node->started_ns > NAMES_S * NS_PER_S)
             continue;
-        if (!ask_own(node, &view) || (!view.denied && !knows_leader_of(&view, group)))
+        if (!may_know_leader_of(node, group))
             return false;
     }
     return true;
@@ -168,9 +176,20 @@ struct summary {
     char down[DOWN_SIZE];
 };
 
-static bool is_outdated(const struct group_view *group, const struct summary *known)
+static void add_status(struct summary *known, const json_t *status)
 {
-    return group->instance != known->instance ? group->instance < known->instance : group->term < known->term;
+    const json_t *group = json_array_get(figure_list(status, .groups), 0);
+    uint64_t instance = (uint64_t)figure_integer(group, .instance), term = (uint64_t)figure_integer(group, .term);
+    bool is_outdated = instance != known->instance ? instance < known->instance : term < known->term;
+    known->denied |= figure_holds(status, .refuses);
+    if (figure_holds(group, .leader) && !is_outdated) {
+        known->instance = instance;
+        known->term = term;
+        known->leader = figure_id(group, .leader);
+    }
+    if (figure(group, .commit) > (double)known->commit)
+        known->commit = (uint64_t)figure_integer(group, .commit);
+    known->groups = (uint32_t)json_array_size(figure_list(status, .groups));
 }
 
 static void look(const struct up_cluster *cluster, struct summary *out)
@@ -178,24 +197,15 @@ static void look(const struct up_cluster *cluster, struct summary *out)
     *out = (struct summary){.leader = 0};
     size_t length = 0;
     for (int i = 0; i < cluster->count; i++) {
-        struct node_view view;
         if (cluster->nodes[i].removed)
             continue;
-        if (!ask_own(&cluster->nodes[i], &view)) {
+        json_t *status = ask_own(&cluster->nodes[i]);
+        if (status != NULL)
+            add_status(out, status);
+        else
             length += (size_t)snprintf(out->down + length, sizeof out->down - length, "%s%d", length > 0 ? ", " : "",
                                        i + 1);
-            continue;
-        }
-        const struct group_view *group = &view.groups[0];
-        out->denied |= view.denied;
-        if (view.group_count > 0 && group->leader != 0 && !is_outdated(group, out)) {
-            out->instance = group->instance;
-            out->term = group->term;
-            out->leader = group->leader;
-        }
-        if (view.group_count > 0 && group->commit > out->commit)
-            out->commit = group->commit;
-        out->groups = view.group_count;
+        json_decref(status);
     }
     if (cluster->gateway && cluster->nodes[cluster->count].pid == 0)
         snprintf(out->down + length, sizeof out->down - length, "%sthe gateway", length > 0 ? ", " : "");

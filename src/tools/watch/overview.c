@@ -60,8 +60,9 @@ static void add_member(json_t *rows, const json_t *node, const json_t *balancer)
     json_t *row = add_row(rows, node, picks);
     figure_set(row, .role, printable(role_of(node), strlen(role_of(node))));
     json_object_set_new(row, "up", json_boolean(survey_finds_up(node)));
-    json_object_set(row, FIGURE_NAME(.drain),
-                    figure_at(figure_find(figure_list(balancer, .nodes), .node, figure_id(node, .node)), .drain));
+    figure_set(
+        row, .drain,
+        json_incref(figure_at(figure_find(figure_list(balancer, .nodes), .node, figure_id(node, .node)), .drain)));
     if (!figure_holds(row, .write_worst_us))
         json_object_del(row, FIGURE_NAME(.write_worst_us));
 }
