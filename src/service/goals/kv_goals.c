@@ -1,6 +1,7 @@
 /* The goals as items of an own row (kv_goals.h). */
 #include "service/goals/kv_goals.h"
 
+#include "service/kv/call/kv_value.h"
 #include "service/kv/store/kv_row.h"
 
 enum { HEAD_SIZE = 6 };

@@ -10,6 +10,7 @@
 
 #include "service/kv/call/kv_answer.h"
 #include "service/kv/kv_reclaim.h"
+#include "service/kv/kv_watchers.h"
 #include "service/kv/limits/kv_bound.h"
 #include "service/kv/call/kv_call.h"
 #include "service/kv/limits/kv_maxmemory.h"
@@ -34,8 +35,6 @@ static const uint64_t FIRST_HEAP_BYTES = UINT64_C(16) << 30;
 
 /* A short command can name a large value any number of times. */
 enum { ANSWER_BYTES_MAX = 1 << 30 };
-
-typedef void (*kv_function)(struct kv_call *call);
 
 #define KV_FUNCTION_UPDATE(name) kv_##name
 #define KV_FUNCTION_READ(name) kv_##name
@@ -70,7 +69,7 @@ void kv_knows_redis_8(struct kv_call *call)
 }
 
 /* The function of an op, and its line of the table. */
-static kv_function function_of(struct kv_call *call, uint16_t op)
+static kv_function function_of_op(struct kv_call *call, uint16_t op)
 {
     call->spec = command_of_service(op);
     if (call->spec == NULL || op >= sizeof functions / sizeof functions[0] ||
@@ -81,92 +80,35 @@ static kv_function function_of(struct kv_call *call, uint16_t op)
     return op == OP_EXEC ? kv_exec : op == OP_WATCH ? kv_watch : functions[op];
 }
 
-/* False after an answered error. */
-static bool admit(struct kv_call *call)
+static kv_function function_of(struct kv_call *call)
 {
-    enum { GROWTH = 4 }; /* of a command's bytes when they become items */
-    uint64_t bytes_max = call->admitted ? call->kv->admitted_max : call->kv->bytes_max;
-    bool grows = (call->spec->flags & CMD_DENYOOM) != 0;
-    /* What frees or only renames may pass the limit a little. */
-    call->bytes_max = grows ? bytes_max : bytes_max + bytes_max / 8;
-    if (grows && call->kv->bytes > bytes_max)
-        return !kv_call_failed(call, KV_ERROR_MEMORY);
-    if (call->kv->meter.running && !kv_meter_admits(call))
-        return !kv_call_failed(call, KV_ERROR_MEMORY);
-    uint64_t bytes = GROWTH * (uint64_t)call->rest.size;
-    return call->spec->op < OP_TYPES_FIRST ||
-           (bytes <= call->kv->admitted_max && kv_store_has_room(call->kv, bytes + KV_ROOM_MIN)) ||
-           !kv_call_failed(call, KV_ERROR_MEMORY);
-}
-
-/* An internal op has no summary. DBSIZE is left out because the probes of every dashboard use it. */
-static void count_command(struct kv_call *call)
-{
-    struct service_commands *commands = &call->kv->figures.commands;
-    if (call->spec->summary != NULL && call->spec->op != OP_DBSIZE)
-        *(call->read ? &commands->reads : &commands->updates) += 1;
-}
-
-void kv_execute(struct kv_call *call, const struct command *command)
-{
-    unsigned flags = call->typed ? command->flags : 0;
-    call->command = command;
-    call->kv->change_counted = false;
-    call->rest = command->arguments;
-    call->argc = command->argc;
-    call->db = flags & KV_FLAG_DATABASE;
-    call->resp3 = (flags & KV_FLAG_RESP3) != 0;
-    call->reply_begin = kv_answer_position(call);
-    kv_function function = function_of(call, command->op);
+    const struct command *command = call->command;
+    kv_function function = function_of_op(call, command->op);
     /* A node may read its own copy while that replays level 1, which would answer from database 0. */
     if (function == NULL || (call->read && !call->typed && (command->flags & KV_FLAG_DATABASE) != 0)) {
         kv_call_error(call, KV_ERROR_UNKNOWN);
-        return;
+        return NULL;
     }
     if (call->read && (call->spec->kind == COMMAND_UPDATE || function == kv_exec) && !kv_is_futile(call)) {
         (void)kv_call_failed(call, "ERR a command that writes was delivered as a read");
-        return;
+        return NULL;
     }
     if (function != kv_exec && !command_arity_suits(call->spec, (uint64_t)command->argc + 1)) {
         kv_call_error_arity(call);
-        return;
+        return NULL;
     }
-    if (call->kv->tx.workspace != NULL && !tx_step_admits(call))
-        return;
-    count_command(call);
-    if (call->spec->parent != 0) {
-        (void)kv_call_next(call);
-        call->argc--;
-    }
-    if (!admit(call))
-        return;
-    bool only_reads = call->spec->kind == COMMAND_READ;
-    if (only_reads && call->built_max > call->room_end)
-        call->built_max = call->room_end;
-    if (call->kv->telling.wanted != 0)
-        kv_notice_execute(call, function);
-    else
-        function(call);
-    if (only_reads)
-        (void)kv_answer_fits(call);
+    return function;
 }
 
-void kv_execute_delivered(struct kv_call *call, const struct command *command)
-{
-    kv_answer_take_room(call, command->flags);
-    kv_meter_begin(call, command);
-    if (call->kv->settings[KV_POLICY] != POLICY_NOEVICTION && !call->read)
-        kv_execute_evicting(call, command);
-    else
-        kv_execute(call, command);
-    kv_meter_end(call, command);
-}
+static const struct store_hooks HOOKS = {kv_tell_watchers, kv_meter_allows, kv_make_room, kv_checkpoint_write_early};
 
 static void *kv_create(struct heap *heap, const struct group_spec *spec)
 {
     struct kv *kv = heap_alloc_zero(heap, sizeof *kv);
     if (kv == NULL)
         return NULL;
+    kv->hooks = &HOOKS;
+    kv->function_of = function_of;
     kv->heap = heap;
     kv->spec = spec;
     kv->pool.heap = heap;
@@ -428,16 +370,6 @@ static bool kv_tidy(void *self)
     struct kv *kv = self;
     kv_collect(kv, 4 * COLLECT_BYTES);
     return kv->garbage != NULL || kv->pool.garbage != NULL || index_slots(kv) || kv_compact(kv);
-}
-
-static uint64_t kv_item_count(const void *self)
-{
-    const struct kv *kv = self;
-    uint64_t count = 0;
-    for (uint32_t db = 0; db < KV_DATABASES; db++)
-        count += kv_shard_has_hidden_keys(&kv->shard) ? kv_shard_count_keys(kv, db).keys
-                                                      : kv->databases[db]->table->count;
-    return count;
 }
 
 const struct service kv_service = {

@@ -15,6 +15,7 @@
 #include "service/kv/kv_exec.h"
 
 #include "service/kv/call/kv_answer.h"
+#include "service/kv/kv_watchers.h"
 #include "service/kv/limits/kv_meter.h"
 #include "service/kv/shard/kv_shard_rules.h"
 #include "service/kv/tx/tx_driven.h"

@@ -1,4 +1,5 @@
 /* The lead of the agreed time (kv_lead.h). */
+#include "service/kv/call/kv_value.h"
 #include "service/kv/store/kv_row.h"
 
 static const char ROW[] = "lead";

@@ -14,9 +14,9 @@ _Static_assert(KV_STEPS_A_KEY + KEY_SIZE_MAX / 8 + VALUE_SIZE_MAX / KV_BYTES_A_S
 static bool is_quiet(const struct kv *kv, const struct delivery *delivery)
 {
     int64_t busy_until_ns = delivery->read ? kv->meter.read_busy_until_ns : kv->meter.busy_until_ns;
-    return (delivery->level == 0 || delivery->level >= LEVEL_BOUNDS) && kv->shard.transfer.number == 0 &&
-           !kv->tx.gated && kv->settings[KV_POLICY] == POLICY_NOEVICTION && kv->settings[KV_EVENTS] == 0 &&
-           kv->telling.wanted == 0 && busy_until_ns <= delivery->time_ns && (delivery->read || kv->waiting.count == 0);
+    return (kv->watchers == 0 || (delivery->read && kv->watchers == WATCHER_WAITERS)) &&
+           kv->shard.transfer.number == 0 && (delivery->level == 0 || delivery->level >= LEVEL_BOUNDS) &&
+           busy_until_ns <= delivery->time_ns;
 }
 
 static bool get(struct kv *kv, const struct spot *spot, struct buffer *reply)
@@ -60,7 +60,7 @@ static bool set(struct kv *kv, struct spot *spot, struct span value, bool admitt
         kv_store_changed(kv, spot);
         kv_work(kv, value.size / KV_BYTES_A_STEP);
         memcpy(entry_string_bytes(kv, spot->block), value.data, value.size);
-    } else if (kv_store_put(&(struct kv_call){.kv = kv, .bytes_max = bytes_max}, spot, value, KV_NEVER) != NULL) {
+    } else if (kv_store_set(kv, spot, value, KV_NEVER, bytes_max) != NULL) {
         return false;
     }
     kv->figures.commands.updates++;
@@ -81,7 +81,8 @@ bool kv_plain_execute(struct kv *kv, const struct delivery *delivery, struct buf
         return false;
     kv->pool.usage = (struct item_usage){0};
     kv->change_counted = false;
-    struct spot spot = kv_find(kv, command->flags & KV_FLAG_DATABASE, key);
+    kv_work(kv, KV_STEPS_A_KEY + key.size / 8);
+    struct spot spot = kv_store_find(kv, command->flags & KV_FLAG_DATABASE, key);
     if (delivery->read)
         return get(kv, &spot, reply);
     return argument_next(&rest, &value) && set(kv, &spot, value, delivery->admitted, reply);

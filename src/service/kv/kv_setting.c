@@ -1,4 +1,5 @@
 /* Replicated settings (kv_setting.h). Those that were set are items of the own row "settings": name, decimal value. */
+#include "service/kv/call/kv_value.h"
 #include "service/kv/limits/kv_eviction_mark.h"
 #include "service/kv/store/kv_row.h"
 #include "service/users/kv_secrets.h"
@@ -23,6 +24,8 @@ void kv_settings_load(struct kv *kv)
             !number_parse_i64(item.value, &kv->settings[i]))
             kv->settings[i] = kv_setting_specs[i].usual;
     }
+    kv_set_watcher(kv, WATCHER_EVICTION, kv->settings[KV_POLICY] != POLICY_NOEVICTION);
+    kv_set_watcher(kv, WATCHER_EVENTS, kv->settings[KV_EVENTS] != 0);
 }
 
 static size_t known_count(const struct kv *kv)

@@ -22,7 +22,23 @@
 #include "service/kv/tx/tx_state.h"
 #include "service/kv/wait/kv_wait_state.h"
 
+/* A feature that must see commands or changes sets its bit in kv.watchers. So the short path of GET and SET, and each
+ * change in the store, ask one word whether anybody does. */
+enum kv_watcher {
+    WATCHER_TRANSACTIONS = 1 << 0, /* tx.gated */
+    WATCHER_EVICTION = 1 << 1,     /* there is a policy that evicts */
+    WATCHER_TRANSFER = 1 << 2,     /* the shard has taken part in one */
+    WATCHER_EVENTS = 1 << 3,       /* keyspace notifications are on */
+    WATCHER_NOTICES = 1 << 4,      /* the present delivery is to make some */
+    WATCHER_WAITERS = 1 << 5,      /* somebody waits for a key */
+    WATCHERS_OF_CHANGES = WATCHER_TRANSFER | WATCHER_EVENTS | WATCHER_NOTICES | WATCHER_WAITERS,
+};
+
 struct kv {
+    const struct store_hooks *hooks;
+    kv_function_finder *function_of;
+    const struct kv_overlay *overlay; /* NULL, except in a step of a transaction */
+    uint32_t watchers;                /* enum kv_watcher */
     struct heap *heap;
     const struct group_spec *spec; /* borrowed */
     struct segment *vacancy;       /* kv_table.h */
@@ -73,11 +89,24 @@ struct kv {
     const struct voice *voice;         /* of the present delivery */
     struct buffer notices;             /* of the present delivery (kv_notice.h) */
     struct kv_telling telling;
+    struct kv_told told[UNDO_DEPTH_MAX];
     struct kv_answer answer;
     struct script_audit audit;
     struct kv_removals removals;
     struct kv_foreseen foreseen;
 };
+
+static inline void kv_set_watcher(struct kv *kv, enum kv_watcher watcher, bool watches)
+{
+    kv->watchers = watches ? kv->watchers | watcher : kv->watchers & ~(uint32_t)watcher;
+}
+
+/* Counts work that rows and the store do not see (kv_meter.h). */
+enum { KV_BYTES_A_STEP = 32, KV_STEPS_A_KEY = 16 };
+static inline void kv_work(struct kv *kv, uint64_t steps)
+{
+    kv->pool.usage.work += steps;
+}
 
 /* What the data count for against a node's limit. */
 static inline uint64_t kv_bytes(const struct kv *kv)

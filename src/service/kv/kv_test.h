@@ -21,6 +21,7 @@
 #include "service/commands.h"
 #include "service/kv/kv.h"
 #include "service/kv/call/kv_call.h"
+#include "service/kv/kv_watchers.h"
 #include "service/kv/script/script_rows.h"
 
 struct kv_test {

@@ -2,6 +2,7 @@
 #include "service/users/kv_secrets.h"
 
 #include "contract/level.h"
+#include "service/kv/call/kv_value.h"
 #include "service/kv/store/kv_row.h"
 
 #define PASSWORD_ROW "users-password"

@@ -1,6 +1,7 @@
 /* The users as items of an own row: name, record (kv_users.h). From LEVEL_MANY_USERS on, another row lists the latest
  * changes, as a version and a name each, so that a front need not read all users after each. */
 #include "service/kv/call/kv_answer.h"
+#include "service/kv/call/kv_value.h"
 #include "service/users/kv_users.h"
 
 #include "service/kv/store/kv_row.h"

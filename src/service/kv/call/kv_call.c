@@ -5,7 +5,6 @@
 #include "service/kv/call/kv_answer.h"
 #include "service/kv/limits/kv_evict.h"
 #include "service/kv/limits/kv_meter.h"
-#include "service/kv/tx/tx.h"
 
 struct kv_call kv_call_own(struct kv *kv, uint32_t db)
 {
@@ -63,6 +62,20 @@ const char *kv_type_name(enum kv_type type)
 {
     static const char *const names[TYPE_COUNT] = {"string", "list", "set", "zset", "hash", "stream", "queue"};
     return names[type];
+}
+
+const char *kv_store_patch(struct kv_call *call, struct spot *spot, uint64_t value_size, uint64_t offset, uint64_t size)
+{
+    size_t old_size = spot->entry != NULL ? entry_value_size(spot->entry) : 0;
+    /* What the service does by itself must not be stopped. */
+    bool pads = value_size > old_size && value_size <= ENTRY_VALUE_SIZE_MAX && call->bytes_max != UINT64_MAX;
+    uint64_t padding_steps = pads ? (value_size - old_size) / (KV_BYTES_A_STEP / 4) : 0;
+    if (pads && !kv_meter_allows_work(call, padding_steps))
+        return call->kv->meter.error;
+    const char *error = kv_store_resize(call->kv, spot, value_size, offset, size, call->bytes_max);
+    if (error != NULL)
+        call->kv->pool.usage.work -= padding_steps; /* nothing was padded */
+    return error;
 }
 
 bool kv_call_delete(struct kv_call *call, struct spot *spot)
@@ -131,8 +144,8 @@ bool kv_call_failed(struct kv_call *call, const char *error)
 {
     if (error == NULL)
         return false;
-    if (call->kv->tx.workspace != NULL)
-        tx_step_notes_failure(call, error);
+    if (call->kv->overlay != NULL)
+        call->kv->overlay->failed(call, error);
     kv_answer_cut(call, call->reply_begin);
     kv_call_error(call, error);
     return true;

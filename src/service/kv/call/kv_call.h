@@ -50,18 +50,17 @@ static inline bool kv_has_redis_8(const struct kv *kv)
 #define KV_ERROR_INTEGER "ERR value is not an integer or out of range"
 #define KV_ERROR_FLOAT "ERR value is not a valid float"
 #define KV_ERROR_OVERFLOW "ERR increment or decrement would overflow"
-#define KV_ERROR_SIZE "ERR string exceeds maximum allowed size (proto-max-bulk-len)"
 #define KV_ERROR_OFFSET "ERR offset is out of range"
 #define KV_ERROR_POSITIVE "ERR value is out of range, must be positive"
 #define KV_ERROR_NO_KEY "ERR no such key"
 #define KV_ERROR_CURSOR "ERR invalid cursor"
 #define KV_ERROR_TYPE "WRONGTYPE Operation against a key holding the wrong kind of value"
-#define KV_ERROR_MEMORY "OOM command not allowed when used memory > 'maxmemory'."
 
 /* Executes a command and appends its answer. The first fields of `call` are set (kv.c). */
 void kv_execute(struct kv_call *call, const struct command *command);
 
-/* The same for a command that is no part of another: a write pays for itself by eviction. */
+/* The same for a command that is no part of another (kv_delivered.c). Afterwards it has its answer, or it is hindered
+ * (tx/tx_state.h) and has none. */
 void kv_execute_delivered(struct kv_call *call, const struct command *command);
 
 /* A call in which the service acts by itself, under no limit; who wants answers sets `reply`. */
@@ -103,21 +102,25 @@ bool kv_call_scratch(struct kv_call *call, uint64_t bytes);
 /* May the data grow by so much? False: the answer is KV_ERROR_MEMORY, which the caller gives. */
 bool kv_call_may_grow(const struct kv_call *call, uint64_t bytes);
 
-/* Counts work that rows and the store do not see (kv_meter.h). */
-enum { KV_BYTES_A_STEP = 32, KV_STEPS_A_KEY = 16 };
-static inline void kv_work(struct kv *kv, uint64_t steps)
-{
-    kv->pool.usage.work += steps;
-}
-
 /* --- keys --- */
 
-/* A key of a command, in any database: in a transaction's step, its private copy (tx/tx_workspace.c). */
-struct spot tx_workspace_find(struct kv *kv, uint32_t db, struct span key);
+/* What lies between commands and the store in a step of a transaction, which gives them private copies of their keys
+ * (tx/tx_workspace.c). Commands do not know of it. */
+struct kv_overlay {
+    store_finder *find;
+    /* Before each command. False after an answered error. */
+    bool (*admits)(struct kv_call *call);
+    /* A command has failed with that error, whose text outlasts the step. */
+    void (*failed)(const struct kv_call *call, const char *error);
+    /* In the place of kv_notice_command. */
+    void (*tell)(struct kv *kv, struct span command, bool scripted);
+};
+
+/* A key of a command, in any database. */
 static inline struct spot kv_find(struct kv *kv, uint32_t db, struct span key)
 {
     kv_work(kv, KV_STEPS_A_KEY + key.size / 8);
-    return kv->tx.workspace != NULL ? tx_workspace_find(kv, db, key) : kv_store_find(kv, db, key);
+    return kv->overlay != NULL ? kv->overlay->find(kv, db, key) : kv_store_find(kv, db, key);
 }
 
 static inline struct spot kv_call_find(const struct kv_call *call, struct span key)
@@ -137,6 +140,14 @@ bool kv_call_holds(struct kv_call *call, const struct spot *spot, enum kv_type t
 
 /* As TYPE says it. */
 const char *kv_type_name(enum kv_type type);
+
+/* kv_store_set and kv_store_resize, within the limits of the command. */
+static inline const char *kv_store_put(struct kv_call *call, struct spot *spot, struct span value, int64_t deadline_ms)
+{
+    return kv_store_set(call->kv, spot, value, deadline_ms, call->bytes_max);
+}
+const char *kv_store_patch(struct kv_call *call, struct spot *spot, uint64_t value_size, uint64_t offset,
+                           uint64_t size);
 
 /* Deletes a key and notifies "del", if it exists. False after an answered error. */
 bool kv_call_delete(struct kv_call *call, struct spot *spot);

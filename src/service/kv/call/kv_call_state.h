@@ -1,4 +1,4 @@
-/* The part of struct kv that is about the answer and the notices of a delivery. */
+/* The part of struct kv that is about commands, their answers and their notices. */
 #ifndef LOCKSTEP_SERVICE_KV_CALL_STATE_H
 #define LOCKSTEP_SERVICE_KV_CALL_STATE_H
 
@@ -24,5 +24,17 @@ struct kv_telling {
     /* The command that runs: */
     bool tracked, reading, scripted, wraps;
 };
+
+/* How far the notices and the audit of scripts had come at a kv_undo_begin. */
+struct kv_told {
+    size_t notices_size;
+    uint64_t audit_digest;
+};
+
+struct kv_call;
+struct kv_overlay;
+typedef void (*kv_function)(struct kv_call *call);
+/* Looks a command up in the service's table (kv.c), and sets call->spec. NULL after an answered error. */
+typedef kv_function kv_function_finder(struct kv_call *call);
 
 #endif

@@ -42,7 +42,7 @@ void kv_notice(struct kv *kv, enum notice_kind kind, unsigned flags, struct span
 /* A transaction's workspace has keys of other shards too, but never hidden ones. */
 static bool is_visible(const struct kv *kv, const struct spot *spot)
 {
-    return spot->db != KV_OWN && (!kv_shard_hides(&kv->shard, spot->key) || kv->tx.workspace != NULL);
+    return spot->db != KV_OWN && (!kv_shard_hides(&kv->shard, spot->key) || kv->overlay != NULL);
 }
 
 /* ---- keyspace notifications ---- */
@@ -80,8 +80,7 @@ void kv_notice_change(struct kv *kv, const struct spot *spot)
 
 void kv_notice_database(struct kv *kv, uint32_t db)
 {
-    kv_count_change(kv, db);
-    if ((kv->telling.wanted & WANTS_KEYS) != 0 && db != KV_OWN)
+    if (db != KV_OWN)
         kv_notice(kv, NOTICE_FLUSHED, 0, (struct span){0}, (struct span){0});
 }
 
@@ -136,8 +135,8 @@ void kv_notice_command(struct kv *kv, struct span command, unsigned flags)
 static void tell_command(const struct kv_call *call)
 {
     struct kv *kv = call->kv;
-    if (kv->tx.workspace != NULL)
-        tx_workspace_tell(kv, call->command->whole, kv->telling.scripted);
+    if (kv->overlay != NULL)
+        kv->overlay->tell(kv, call->command->whole, kv->telling.scripted);
     else if ((kv->telling.wanted & WANTS_COMMANDS) != 0 && !is_told_by_default(call))
         kv_notice_command(kv, call->command->whole, kv->telling.scripted ? COMMAND_OF_SCRIPT : 0);
 }

@@ -13,6 +13,7 @@
 #define LOCKSTEP_SERVICE_KV_VALUE_H
 
 #include "service/kv/call/kv_call.h"
+#include "service/kv/store/kv_section.h"
 
 struct kv_value {
     struct kv *kv;
@@ -52,28 +53,6 @@ struct kv_value kv_value_fresh(struct kv *kv, enum kv_type type);
 void kv_value_store(struct kv_call *call, struct span key, struct kv_value *fresh, int64_t deadline_ms,
                     const char *event);
 void kv_value_free(struct kv_value *fresh);
-
-/* --- In ENCODING_INDEXED, the keys of hashes, sets and sorted sets ascend and begin with a section. --- */
-
-enum kv_section {
-    /* 8 bytes, then a name. In a sorted set they are its score. In a hash they are its deadline in ms: then the store
-     * erases this item and the name's, a bounded number with each update, and notifies "hexpired". */
-    SECTION_SORTED,
-    /* 4 bytes of a name's hash, then the name: an order in which a number is a cursor that survives all changes. */
-    SECTION_NAMED,
-};
-enum { SORTED_HEAD_SIZE = 9, NAMED_HEAD_SIZE = 5 };
-
-struct item_key kv_sorted_key(uint64_t number, struct span name);
-struct item_key kv_named_key(const struct kv *kv, struct span name);
-
-static inline struct span kv_key_name(struct span key, size_t head_size)
-{
-    return span_of(key.data + head_size, key.size - head_size);
-}
-
-/* Of the first field of a hash that has one; else KV_NEVER. */
-int64_t kv_value_first_deadline_ms(const struct items *row, enum kv_type type, enum kv_encoding encoding);
 
 /* HSCAN, SSCAN and ZSCAN, whole (kv_scan.c). An indexed value is walked through SECTION_NAMED, another one at once. */
 struct kv_scanner {

@@ -5,6 +5,7 @@
 #include "service/kv/limits/kv_bound.h"
 
 #include "service/bound.h"
+#include "service/kv/call/kv_value.h"
 #include "service/kv/store/kv_row.h"
 
 static const char ROW[] = "memory grants";

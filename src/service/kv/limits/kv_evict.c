@@ -9,18 +9,11 @@ enum {
     UPKEEP_VICTIMS = 256,    /* of one proposal, so that clients come in between */
     SAMPLES_FACTOR = 3,      /* makes up for the pool of earlier candidates that Redis has */
     PASSED_FACTOR = 8,       /* so many times the sample is looked at for keys that expire */
-    REPORT_BYTES = 32 << 10, /* of keys in one proposal; reads beyond go unreported */
 };
 
 static bool spares_lasting(const struct kv *kv)
 {
     return kv->settings[KV_POLICY] >= POLICY_VOLATILE_LRU;
-}
-
-static bool goes_by_use(const struct kv *kv)
-{
-    return kv_use_is_counted(kv) || kv->settings[KV_POLICY] == POLICY_ALLKEYS_LRU ||
-           kv->settings[KV_POLICY] == POLICY_VOLATILE_LRU;
 }
 
 static bool has_candidates(const struct kv *kv, uint32_t db)
@@ -67,7 +60,7 @@ static uint64_t worth_of(struct kv_call *call, const struct entry *entry)
         return UINT64_MAX;
     if (kv->settings[KV_POLICY] == POLICY_VOLATILE_TTL)
         return (uint64_t)entry_deadline_ms(entry);
-    if (!goes_by_use(kv))
+    if (!kv_use_matters(kv))
         return kv_call_random(call, UINT64_MAX);
     uint64_t count = kv_use_is_counted(kv) ? kv_use_count(kv, entry->use) : 0;
     return count << 32 | (USE_SECONDS_MASK - kv_use_idle_s(entry->use, kv->now_ms));
@@ -158,47 +151,6 @@ void kv_execute_evicting(struct kv_call *call, const struct command *command)
         pay(call, before, victims_max);
 }
 
-/* ---- reads ---- */
-
-static void use(struct kv_call *call, const struct spot *spot)
-{
-    kv_checkpoint_set_use(call->kv, spot, kv_use_next(call->kv, spot, call->random + call->rest.size));
-}
-
-void kv_evict_note_use(struct kv_call *call, const struct spot *spot)
-{
-    struct kv *kv = call->kv;
-    if (!call->read) {
-        use(call, spot);
-        return;
-    }
-    if (!goes_by_use(kv) || kv->read_keys.size + spot->key.size > REPORT_BYTES ||
-        (!kv_use_is_counted(kv) && kv_use_idle_s(spot->entry->use, call->time_ms) == 0))
-        return;
-    uint8_t *at = buffer_grow(&kv->read_keys, ARGUMENT_HEADER_SIZE + 1 + spot->key.size);
-    if (at == NULL)
-        return;
-    store_u32(at, (uint32_t)spot->key.size + 1);
-    at[ARGUMENT_HEADER_SIZE] = (uint8_t)spot->db;
-    memcpy(at + ARGUMENT_HEADER_SIZE + 1, entry_key(spot->entry).data, spot->key.size);
-    kv->read_count++;
-}
-
-bool kv_upkeep_propose(void *self, uint64_t bytes_max, struct buffer *out)
-{
-    struct kv *kv = self;
-    uint8_t limit[8];
-    store_u64(limit, bytes_max);
-    size_t at = command_begin(out, OP_UPKEEP, 0, 1 + kv->read_count);
-    if (at == SIZE_MAX || !command_argument(out, span_of(limit, sizeof limit)) ||
-        !buffer_append(out, kv->read_keys.data, kv->read_keys.size))
-        return false;
-    command_end(out, at);
-    buffer_clear(&kv->read_keys);
-    kv->read_count = 0;
-    return true;
-}
-
 void kv_upkeep(struct kv_call *call)
 {
     struct span limit = kv_call_next(call);
@@ -206,7 +158,7 @@ void kv_upkeep(struct kv_call *call)
         struct span key = span_of(named.data + 1, named.size - 1);
         struct spot spot = kv_store_find(call->kv, named.data[0] & KV_FLAG_DATABASE, key);
         if (spot.entry != NULL)
-            use(call, &spot);
+            kv_evict_note_use(call, &spot);
     }
     if (limit.size == 8 && kv_evicts(call->kv))
         evict(call, load_u64(limit.data), UPKEEP_VICTIMS);

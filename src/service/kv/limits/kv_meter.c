@@ -7,7 +7,6 @@
 #include "service/kv/limits/kv_bound.h"
 #include "service/kv/kv_rules.h"
 #include "service/kv/route/kv_route.h"
-#include "service/kv/tx/tx_driven.h"
 
 enum {
     NS_A_STEP = 2,         /* of being busy: less than a step takes on any machine, so no throughput is lost */
@@ -58,7 +57,7 @@ static bool stop_for_work(struct kv *kv)
 {
     char error[sizeof kv->meter.error];
     struct text text = text_begin(error, sizeof error);
-    text_add(&text, kv->undo.running || kv->tx.workspace != NULL
+    text_add(&text, kv->undo.running || kv->overlay != NULL
                         ? "EXECABORT the transaction went over its budget (script-max-steps "
                         : "ERR the command took far more work than its data explain (see script-max-steps ");
     text_add_i64(&text, kv->settings[KV_SCRIPT_STEPS]);
@@ -80,7 +79,7 @@ static bool stop_for_memory(struct kv *kv, uint64_t needed_bytes, bool grows)
         text_add(&text, "node ");
         text_add_u64(&text, node);
         text_add(&text, " has no room: delete keys, give it more memory, or remove it if lost");
-    } else if (explains && !grows && (kv->undo.running || kv->tx.workspace != NULL)) {
+    } else if (explains && !grows && (kv->undo.running || kv->overlay != NULL)) {
         /* Its locks or copies do not fit, and it may itself be an attempt to delete keys. */
         text_add(&text, "name fewer keys, or use large values outside transactions and scripts");
     } else {
@@ -123,7 +122,7 @@ static uint64_t bound_needed(const struct kv *kv, uint64_t data_bytes, uint64_t 
 {
     uint64_t own = own_scratch(kv, kv->memory.share);
     uint64_t shared = kv->tx.shared_bytes;
-    const struct meter_step *step = kv->tx.workspace != NULL ? tx_step_meter(kv) : NULL;
+    const struct meter_step *step = tx_step_meter(kv);
     if (step != NULL) {
         uint64_t rows = step_rows(kv, step, data_bytes);
         shared += rows;
@@ -242,10 +241,10 @@ static uint64_t leaves_rewritten(const struct kv_call *call, bool near_bound)
     uint64_t bytes = leaves * LEAF_CHARGE + call->rest.size;
     struct span rest = call->rest, key;
     struct kv *kv = call->kv;
-    bool in_step = kv->tx.workspace != NULL;
+    bool in_step = kv->overlay != NULL;
     if ((!near_bound && !in_step) || !argument_next(&rest, &key))
         return bytes;
-    return within_row(kv, (in_step ? tx_workspace_find(kv, call->db, key) : kv_store_find(kv, call->db, key)).entry,
+    return within_row(kv, (in_step ? kv->overlay->find(kv, call->db, key) : kv_store_find(kv, call->db, key)).entry,
                       bytes);
 }
 
@@ -282,6 +281,12 @@ static uint64_t more_scratch_for_read(const struct kv *kv)
     return own_scratch(kv, kv->memory.own.share) - own_scratch(kv, kv->memory.share);
 }
 
+static bool moves_message(const struct kv_call *call)
+{
+    return (call->command->flags & KV_FLAG_MOVES) != 0 &&
+           (call->kv->level == 0 || call->kv->level >= LEVEL_ROUTE_RESULTS);
+}
+
 static bool admits_memory(struct kv_call *call)
 {
     struct kv *kv = call->kv;
@@ -290,7 +295,7 @@ static bool admits_memory(struct kv_call *call)
     /* What frees, or only keeps the books of the data, may pass the bound a little. */
     kv->meter.bytes_max = grows ? bound : bound + bound / 8 + smaller(kv->memory.share / 32, MARGIN_BYTES_MAX);
     /* The source may be in another group, which gives memory back only once it has freed a sixteenth of its data. */
-    if (grows && call->spec->group == GROUP_QUEUES && kv_route_moves(call))
+    if (grows && call->spec->group == GROUP_QUEUES && moves_message(call))
         kv->meter.bytes_max += kv->memory.share / 12;
     if (call->read && !grows)
         kv->meter.bytes_max += more_scratch_for_read(kv);
@@ -310,7 +315,7 @@ static bool admits_memory(struct kv_call *call)
         return false;
     }
     if (!call->read && (kv->checkpoint.running || kv->garbage != NULL || kv->pool.garbage != NULL))
-        kv_make_room(kv, growth + copies + spared);
+        kv->hooks->make_room(kv, growth + copies + spared);
     return true;
 }
 
@@ -375,7 +380,7 @@ void kv_meter_forgive(const struct kv_call *call, uint64_t work_before, uint64_t
 void kv_meter_stand_down(struct kv *kv)
 {
     if (kv->meter.running && (kv->checkpoint.running || kv->garbage != NULL || kv->pool.garbage != NULL))
-        kv_make_room(kv, 0);
+        kv->hooks->make_room(kv, 0);
     kv->meter.running = kv->meter.may_cut = false;
 }
 
@@ -448,9 +453,11 @@ bool kv_meter_admits(struct kv_call *call)
     return !is_bounded(kv) || admits_memory(call);
 }
 
-static void count_busy(struct kv_call *call)
+void kv_meter_count_busy(struct kv_call *call)
 {
     struct kv *kv = call->kv;
+    if (!call->bounded || kv->pool.usage.work <= METER_CHEAP_STEPS / factor_of(kv))
+        return;
     uint64_t steps = smaller(kv->pool.usage.work, INT64_MAX / NS_PER_S) * factor_of(kv);
     uint64_t usual_budget = (uint64_t)kv_setting_specs[KV_SCRIPT_STEPS].usual;
     uint64_t wasted = kv->meter.over_budget ? smaller(steps, usual_budget) : 0;
@@ -465,7 +472,7 @@ static void count_busy(struct kv_call *call)
     *until_ns = (*until_ns > now_ns ? *until_ns : now_ns) + busy_ns;
 }
 
-static void turn_away(struct kv_call *call, const struct command *command)
+void kv_meter_turn_away(struct kv_call *call, const struct command *command)
 {
     struct kv *kv = call->kv;
     bool again = kv_meter_turned_away(kv) && (may_be_deferred(command) || command->op == OP_PUBLISH);
@@ -475,21 +482,4 @@ static void turn_away(struct kv_call *call, const struct command *command)
         kv->tx.hindrance = (struct tx_hindrance){.kind = HINDERED_MEMORY};
     else
         kv_call_error(call, kv->meter.error);
-}
-
-void kv_meter_settle(struct kv_call *call, const struct command *command)
-{
-    struct kv *kv = call->kv;
-    struct kv_meter *meter = &kv->meter;
-    if (call->bounded && kv->pool.usage.work > METER_CHEAP_STEPS / factor_of(kv))
-        count_busy(call);
-    meter->running = false;
-    if (meter->end > METER_FAILED && kv->tx.hindrance.kind == HINDERED_NOT) {
-        kv_answer_cut(call, call->reply_begin);
-        kv->answer.needed = 0;
-        if (!driven_defers(call, command))
-            turn_away(call, command);
-    }
-    meter->end = METER_GOES_ON;
-    meter->on_trial = meter->may_cut = meter->over_budget = false;
 }

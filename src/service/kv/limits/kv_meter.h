@@ -30,7 +30,10 @@ enum {
 };
 
 void kv_meter_begin_trial(struct kv_call *call, const struct command *command);
-void kv_meter_settle(struct kv_call *call, const struct command *command);
+/* The group pays for the command's work with agreed time, unless that was cheap. */
+void kv_meter_count_busy(struct kv_call *call);
+/* For one that lacked time or memory: it gets an error, or it is hindered (tx/tx_state.h) and has no answer. */
+void kv_meter_turn_away(struct kv_call *call, const struct command *command);
 
 static inline int64_t *kv_meter_busy_until_ns(const struct kv_call *call)
 {
@@ -51,16 +54,6 @@ static inline void kv_meter_begin(struct kv_call *call, const struct command *co
         kv_meter_begin_trial(call, command);
 }
 
-/* Afterwards the command has its answer, or it is hindered (tx/tx_state.h) and has none. */
-static inline void kv_meter_end(struct kv_call *call, const struct command *command)
-{
-    struct kv_meter *meter = &call->kv->meter;
-    if (meter->end != METER_GOES_ON || meter->on_trial || meter->over_budget ||
-        call->kv->pool.usage.work > METER_CHEAP_STEPS)
-        kv_meter_settle(call, command);
-    meter->running = false;
-}
-
 /* --- for commands. What returns false has stopped the command, which then answers with any error. --- */
 
 /* Before each command, also one inside another. */
@@ -77,7 +70,7 @@ bool kv_meter_allows_work(struct kv_call *call, uint64_t steps);
 /* Do the copies count that undoing, or a step of a transaction, makes of the leaves that a command writes to? */
 static inline bool kv_meter_counts_rewrites(const struct kv *kv)
 {
-    return (kv->undo.running || kv->tx.workspace != NULL) && (kv->level == 0 || kv->level >= LEVEL_SHARDS);
+    return (kv->undo.running || kv->overlay != NULL) && (kv->level == 0 || kv->level >= LEVEL_SHARDS);
 }
 /* If so, for a command that overwrites items which it does not name, before it does. False after an answered error. */
 bool kv_meter_allows_rewrite(struct kv_call *call, uint64_t bytes);
@@ -109,8 +102,11 @@ struct meter_step {
     uint64_t rows, beside_rows; /* bytes of what was copied in */
     uint64_t rewritten;         /* the estimate of the leaves that commands have copied since */
 };
-/* In tx/tx_workspace.c. NULL: no step runs, or the level is below LEVEL_SHARDS. */
-struct meter_step *tx_step_meter(const struct kv *kv);
+/* NULL: no step runs, or the level is below LEVEL_SHARDS. */
+static inline struct meter_step *tx_step_meter(const struct kv *kv)
+{
+    return kv->meter.step != NULL && kv_meter_counts_rewrites(kv) ? kv->meter.step : NULL;
+}
 
 /* Before each command of a transaction. */
 bool kv_meter_goes_on(struct kv *kv);

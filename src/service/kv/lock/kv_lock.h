@@ -13,7 +13,7 @@
 #ifndef LOCKSTEP_SERVICE_KV_LOCK_H
 #define LOCKSTEP_SERVICE_KV_LOCK_H
 
-#include "service/kv/call/kv_call.h"
+#include "service/kv/call/kv_value.h"
 
 /* Arguments: name, token, a command encoded whole. It is executed, without waiting, if that token has a lease. */
 void kv_guard(struct kv_call *call);

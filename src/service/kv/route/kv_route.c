@@ -320,8 +320,3 @@ void kv_route_next(struct kv_call *call)
     kv_stream_answer_id(call, entry.id);
     kv_call_count(call, (int64_t)value.size);
 }
-
-bool kv_route_moves(const struct kv_call *call)
-{
-    return (call->command->flags & KV_FLAG_MOVES) != 0 && has_level_of_results(call->kv);
-}

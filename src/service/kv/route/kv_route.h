@@ -59,7 +59,6 @@ const char *kv_route_stream_error(const struct kv *kv, struct span key, const st
 /* A flag of QUEUE.PUT and ROUTE.APPEND, from LEVEL_ROUTE_RESULTS on, which no client can set: the same transaction
  * removes the message from elsewhere, so this command may pass the bound of its group's memory a little. */
 enum { KV_FLAG_MOVES = KV_FLAG_BORDERS };
-bool kv_route_moves(const struct kv_call *call);
 
 /* It changes whenever the routes do, and is 0 while there are none. NULL is a state without routes. */
 uint64_t kv_routes_version(const struct kv *kv);

@@ -4,6 +4,7 @@
 #include "base/compare.h"
 #include "base/crc32c.h"
 #include "service/directory/directory_borders.h"
+#include "service/kv/call/kv_value.h"
 #include "service/kv/limits/kv_meter.h"
 #include "service/kv/store/kv_row.h"
 #include "service/kv/route/kv_route.h"

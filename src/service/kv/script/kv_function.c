@@ -6,6 +6,7 @@
 #include "service/kv/dump/kv_dump.h"
 #include "service/kv/call/kv_answer.h"
 #include "service/kv/call/kv_glob.h"
+#include "service/kv/kv_watchers.h"
 #include "service/kv/script/library_trial.h"
 #include "service/kv/script/script.h"
 #include "service/kv/store/kv_row.h"

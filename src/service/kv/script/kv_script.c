@@ -1,53 +1,10 @@
-/* EVAL and SCRIPT. Sources are stored in own rows, under their SHA-1 in hexadecimal:
- *
- *   "loaded scripts"      SHA-1 -> source, of SCRIPT LOAD
- *   "evaluated scripts"   the same, of those that came by EVAL alone
- *   "evaluated order"     their SHA-1s as keys, oldest first; at most EVALUATED_MAX */
+/* EVAL and SCRIPT. script_rows.c keeps their sources. */
 #include "service/kv/limits/kv_meter.h"
 #include "service/kv/script/script.h"
 #include "service/kv/store/kv_row.h"
 
-static const char LOADED[] = SCRIPT_LOADED, EVALUATED[] = SCRIPT_EVALUATED, ORDER[] = "evaluated order";
+static const char LOADED[] = SCRIPT_LOADED, EVALUATED[] = SCRIPT_EVALUATED;
 static const char NO_SCRIPT[] = "NOSCRIPT No matching script. Please use EVAL.";
-enum { EVALUATED_MAX = 500 };
-
-static bool source_find(struct kv *kv, struct span sha, struct span *source)
-{
-    uint8_t lower[SCRIPT_NAME_SIZE_MAX];
-    sha = script_lower(sha, lower);
-    return script_row_get(kv, LOADED, sha, source) || script_row_get(kv, EVALUATED, sha, source);
-}
-
-static void keep_evaluated(struct kv *kv, struct span sha, struct span source)
-{
-    script_row_add(kv, EVALUATED, sha, source);
-    struct kv_value order = kv_value_own(kv, ORDER);
-    struct items *row = kv_value_edit(&order);
-    items_insert(row, items_count(row), &(struct item_key){.tail = sha}, (struct span){0});
-    if (items_count(row) > EVALUATED_MAX) {
-        (void)kv_row_remove(kv, EVALUATED, (struct item_key){.tail = items_at(row, 0).key});
-        items_erase(row, 0, 1);
-    }
-    kv_value_done(&order, NULL);
-}
-
-void kv_scripts_add(struct kv *kv, const struct items *row, bool are_loaded)
-{
-    struct items_cursor cursor = items_from(row, 0);
-    for (struct item item; items_next(&cursor, &item);) {
-        if (are_loaded) {
-            (void)kv_row_remove(kv, EVALUATED, (struct item_key){.tail = item.key});
-            script_row_add(kv, LOADED, item.key, item.value);
-        } else if (item.key.size == SCRIPT_SHA_SIZE && !source_find(kv, item.key, &(struct span){0})) {
-            keep_evaluated(kv, item.key, item.value);
-        }
-    }
-}
-
-uint64_t kv_script_count(const struct kv *kv)
-{
-    return kv_row_count(kv, LOADED) + kv_row_count(kv, EVALUATED);
-}
 
 static bool refuse(struct script *script, const char *head, struct span word)
 {
@@ -132,8 +89,8 @@ void kv_eval(struct kv_call *call)
         return;
     script_run(&script);
     if (script.began && may_keep(call, source) && kv_meter_has_room(call->kv, source.size) &&
-        !source_find(call->kv, script.name, &known))
-        keep_evaluated(call->kv, script.name, source);
+        !script_source_find(call->kv, script.name, &known))
+        script_keep_evaluated(call->kv, script.name, source);
 }
 
 void kv_eval_ro(struct kv_call *call)
@@ -146,7 +103,7 @@ void kv_evalsha(struct kv_call *call)
     struct script script = {.call = call, .name = kv_call_next(call)};
     if (script.name.size == SCRIPT_SHA_SIZE && !script_begin_eval(&script))
         return;
-    if (!source_find(call->kv, script.name, &script.job.source))
+    if (!script_source_find(call->kv, script.name, &script.job.source))
         kv_call_error(call, NO_SCRIPT);
     else if (read_flags(&script))
         script_run(&script);
@@ -160,7 +117,8 @@ void kv_evalsha_ro(struct kv_call *call)
 void kv_script_reads(struct kv_call *call)
 {
     struct span given = kv_call_next(call), known;
-    struct script script = {.job = {.source = source_find(call->kv, given, &known) ? known : given}, .call = call};
+    struct script script = {.job = {.source = script_source_find(call->kv, given, &known) ? known : given},
+                            .call = call};
     if (read_flags(&script))
         kv_call_count(call, (script.flags & SCRIPT_NO_WRITES) != 0);
 }
@@ -184,7 +142,7 @@ void kv_script_load(struct kv_call *call)
     uint8_t sha[SCRIPT_SHA_SIZE];
     struct span source = script.job.source, known;
     script_sha(source, sha);
-    bool is_known = call->bounded && source_find(call->kv, span_of(sha, sizeof sha), &known);
+    bool is_known = call->bounded && script_source_find(call->kv, span_of(sha, sizeof sha), &known);
     if (!is_known && !(may_keep(call, source) && kv_call_may_grow(call, source.size)))
         kv_call_error(call, KV_ERROR_MEMORY);
     else if (read_flags(&script))
@@ -195,7 +153,7 @@ void kv_script_exists(struct kv_call *call)
 {
     kv_call_array(call, call->argc);
     for (struct span source; kv_call_more(call);)
-        kv_call_count(call, source_find(call->kv, kv_call_next(call), &source));
+        kv_call_count(call, script_source_find(call->kv, kv_call_next(call), &source));
 }
 
 void kv_script_is_loaded(struct kv_call *call)
@@ -208,7 +166,7 @@ void kv_script_is_loaded(struct kv_call *call)
 void kv_script_show(struct kv_call *call)
 {
     struct span source;
-    if (source_find(call->kv, kv_call_next(call), &source))
+    if (script_source_find(call->kv, kv_call_next(call), &source))
         kv_call_bulk(call, source);
     else
         kv_call_error(call, NO_SCRIPT);
@@ -223,7 +181,7 @@ void kv_script_flush(struct kv_call *call)
     }
     kv_row_clear(call->kv, LOADED);
     kv_row_clear(call->kv, EVALUATED);
-    kv_row_clear(call->kv, ORDER);
+    kv_row_clear(call->kv, SCRIPT_ORDER);
     kv_call_ok(call);
 }
 

@@ -210,6 +210,8 @@ bool script_library_name(struct kv_call *call, struct span source, struct span *
 bool script_row_get(struct kv *kv, const char *row, struct span key, struct span *value);
 /* Adds what is not there. */
 void script_row_add(struct kv *kv, const char *row, struct span key, struct span value);
+bool script_source_find(struct kv *kv, struct span sha, struct span *source);
+void script_keep_evaluated(struct kv *kv, struct span sha, struct span source);
 /* False: it was not there. */
 
 #endif

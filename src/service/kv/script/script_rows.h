@@ -6,6 +6,7 @@
 
 #define SCRIPT_LOADED "loaded scripts"
 #define SCRIPT_EVALUATED "evaluated scripts"
+#define SCRIPT_ORDER "evaluated order"
 #define SCRIPT_LIBRARIES "libraries"
 #define SCRIPT_FUNCTIONS "functions"
 #define SCRIPT_LIBRARY_FUNCTIONS "library functions"

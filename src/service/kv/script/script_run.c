@@ -2,6 +2,7 @@
 #include "contract/text.h"
 #include "service/kv/call/kv_answer.h"
 #include "contract/level.h"
+#include "service/kv/kv_watchers.h"
 #include "service/kv/limits/kv_meter.h"
 #include "service/kv/script/script.h"
 #include "service/kv/shard/kv_shard.h"

@@ -89,3 +89,13 @@ struct database_figures kv_shard_count_shown(const struct kv_call *call, uint32_
     sift(call, db, divided_slots(&kv->shard, area), &sum);
     return figures_of(kv, db, sum);
 }
+
+uint64_t kv_item_count(const void *self)
+{
+    const struct kv *kv = self;
+    uint64_t count = 0;
+    for (uint32_t db = 0; db < KV_DATABASES; db++)
+        count += kv_shard_has_hidden_keys(&kv->shard) ? kv_shard_count_keys(kv, db).keys
+                                                      : kv->databases[db]->table->count;
+    return count;
+}

@@ -44,6 +44,7 @@ void kv_shard_store(struct kv *kv)
     for (uint32_t i = 0; i < shard->split.ready.count; i++, at += 4)
         store_u32(at, shard->split.ready.nodes[i]);
     kv_row_put(kv, ROW, (struct item_key){0}, span_of(bytes, (size_t)(at - bytes)));
+    kv_set_watcher(kv, WATCHER_TRANSFER, shard->transfer.number != 0);
 }
 
 void kv_shard_load(struct kv *kv)
@@ -54,6 +55,7 @@ void kv_shard_load(struct kv *kv)
     *shard = (struct kv_shard){.group = kv->spec->is_shard && !begins_empty ? 0 : kv->spec->group,
                                .has_range = begins_empty};
     transfer_load(kv);
+    kv_set_watcher(kv, WATCHER_TRANSFER, shard->transfer.number != 0);
     if (!kv_row_get(kv, ROW, (struct item_key){0}, &rest) || rest.size < FIELDS_SIZE)
         return;
 #define LOAD(type, field) shard->field = (type)load_u64(span_take(&rest, 8));

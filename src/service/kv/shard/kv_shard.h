@@ -35,6 +35,7 @@
 #include "service/kv/call/kv_call.h"
 #include "service/kv/shard/kv_scope.h"
 #include "service/kv/shard/kv_shard_state.h"
+#include "service/kv/shard/kv_slots.h"
 
 /* Fills kv.shard from the state, and the other way. */
 void kv_shard_load(struct kv *kv);
@@ -68,6 +69,8 @@ bool kv_shard_shows(const struct kv_call *call, struct span key);
 struct database_figures kv_shard_count_shown(const struct kv_call *call, uint32_t db);
 /* For statistics. It leaves out the hidden keys, except those that only their prefix hides. */
 struct database_figures kv_shard_count_keys(const struct kv *kv, uint32_t db);
+/* The same of all databases, for struct service. */
+uint64_t kv_item_count(const void *self);
 /* Makes SPLIT_SHED begin at the first database again, because keys have changed their database. */
 void kv_shard_shed_anew(struct kv *kv);
 /* The work of one SPLIT_SHED. */

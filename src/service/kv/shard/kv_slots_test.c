@@ -1,5 +1,6 @@
 /* The index by slot, against a walk through the table. */
 #include "service/kv/kv_test.h"
+#include "service/kv/shard/kv_slots.h"
 
 enum { LINE_SIZE = 200 };
 

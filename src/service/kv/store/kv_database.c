@@ -1,6 +1,5 @@
 /* Databases as wholes. One that is flushed is put aside, and freed piece by piece once nobody uses it. */
-#include "service/kv/call/kv_notice.h"
-#include "service/kv/wait/kv_wait.h"
+#include "service/kv/store/kv_store_inside.h"
 
 struct database *kv_database_create(struct kv *kv)
 {
@@ -40,8 +39,13 @@ void kv_database_replace(struct kv *kv, uint32_t db, struct database *database)
     kv->databases[db] = database;
     kv->removals.any = kv->index;
     kv->timed |= 1u << db;
-    if (kv->waiting.count > 0)
-        kv_wait_stir_database(kv, db);
+    kv->hooks->changed(kv, &(struct spot){.db = db}, STORE_REPLACED);
+}
+
+static void report_flushed(struct kv *kv, uint32_t db)
+{
+    kv_count_change(kv, db);
+    kv->hooks->changed(kv, &(struct spot){.db = db}, STORE_FLUSHED);
 }
 
 bool kv_database_flush(struct kv *kv, uint32_t db)
@@ -53,7 +57,7 @@ bool kv_database_flush(struct kv *kv, uint32_t db)
         empty->slots.end = kv->databases[db]->slots.end;
         kv_database_replace(kv, db, empty);
     }
-    kv_notice_database(kv, db);
+    report_flushed(kv, db);
     return true;
 }
 
@@ -65,8 +69,8 @@ void kv_database_swap(struct kv *kv, uint32_t one, uint32_t other)
     kv_database_replace(kv, one, second);
     kv_database_replace(kv, other, first);
     kv->swapped[one] = kv->swapped[other] = kv->index;
-    kv_notice_database(kv, one);
-    kv_notice_database(kv, other);
+    report_flushed(kv, one);
+    report_flushed(kv, other);
 }
 
 static void collect(struct kv *kv, uint64_t bytes)

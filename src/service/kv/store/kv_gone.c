@@ -105,10 +105,9 @@ static bool is_noting(const struct kv *kv)
     return kv->gone.listens && (kv->level == 0 || kv->level >= LEVEL_WATCH_ABSENT);
 }
 
-/* A transaction's workspace has only copies. */
 static bool is_noted(const struct kv *kv, uint32_t db)
 {
-    return db != KV_OWN && is_noting(kv) && kv->databases[db] != kv->tx.spares[db];
+    return db != KV_OWN && is_noting(kv) && !kv->databases[db]->has_copies;
 }
 
 static void raise_floor(struct kv *kv, uint32_t place)

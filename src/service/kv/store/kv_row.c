@@ -31,39 +31,65 @@ bool kv_row_from(const struct kv *kv, const char *row, struct item_key key, stru
     return items_next(&cursor, out);
 }
 
+/* To be searched, which counts as work. */
+static struct items items_of(struct kv *kv, const struct spot *spot)
+{
+    return spot->entry != NULL ? entry_items(kv, spot->entry) : (struct items){.pool = &kv->pool};
+}
+
+/* Stores a row that was taken out, or deletes its key if it is empty. */
+static void give_back(struct kv *kv, struct spot *spot, struct items items)
+{
+    enum kv_encoding encoding = spot->entry != NULL ? (enum kv_encoding)spot->entry->encoding : ENCODING_PACKED;
+    if (items_count(&items) > 0)
+        kv_store_give_row(kv, spot, items, TYPE_LIST, encoding, spot_deadline_ms(spot));
+    else
+        invariant(kv_store_drop(kv, spot) == NULL, "KV-ROW room was seen to");
+}
+
 void kv_row_put(struct kv *kv, const char *row, struct item_key key, struct span value)
 {
-    struct kv_value own = kv_value_own(kv, row);
+    struct spot spot = kv_store_find(kv, KV_OWN, span_string(row));
+    struct items items = items_of(kv, &spot);
     uint64_t rank;
-    if (items_search(&own.items, &key, &rank, NULL))
-        items_assign(kv_value_edit(&own), rank, value);
+    bool found = items_search(&items, &key, &rank, NULL);
+    if (spot.entry != NULL)
+        items = kv_store_take_row(kv, &spot);
+    if (found)
+        items_assign(&items, rank, value);
     else
-        items_insert(kv_value_edit(&own), rank, &key, value);
-    kv_value_done(&own, NULL);
+        items_insert(&items, rank, &key, value);
+    give_back(kv, &spot, items);
 }
 
 bool kv_row_remove(struct kv *kv, const char *row, struct item_key key)
 {
-    struct kv_value own = kv_value_own(kv, row);
+    struct spot spot = kv_store_find(kv, KV_OWN, span_string(row));
+    struct items items = items_of(kv, &spot);
     uint64_t rank;
-    if (!items_search(&own.items, &key, &rank, NULL))
+    if (!items_search(&items, &key, &rank, NULL))
         return false;
-    items_erase(kv_value_edit(&own), rank, 1);
-    kv_value_done(&own, NULL);
+    items = kv_store_take_row(kv, &spot);
+    items_erase(&items, rank, 1);
+    give_back(kv, &spot, items);
     return true;
 }
 
 void kv_row_clear(struct kv *kv, const char *row)
 {
-    struct kv_value own = kv_value_own(kv, row);
-    items_clear(kv_value_edit(&own));
-    kv_value_done(&own, NULL);
+    struct spot spot = kv_store_find(kv, KV_OWN, span_string(row));
+    if (spot.entry == NULL)
+        return;
+    struct items items = kv_store_take_row(kv, &spot);
+    items_clear(&items);
+    give_back(kv, &spot, items);
 }
 
 struct kv_row_walk kv_row_walk(struct kv *kv, const char *row, struct item_key prefix)
 {
-    struct kv_value own = kv_value_own(kv, row);
-    struct kv_row_walk walk = {.items = items_copy(&own.items), .prefix = prefix};
+    struct spot spot = kv_store_find(kv, KV_OWN, span_string(row));
+    struct items items = items_of(kv, &spot);
+    struct kv_row_walk walk = {.items = items_copy(&items), .prefix = prefix};
     uint64_t rank;
     (void)items_search(&walk.items, &prefix, &rank, NULL);
     walk.cursor = items_from(&walk.items, rank);

@@ -2,7 +2,7 @@
 #ifndef LOCKSTEP_SERVICE_KV_ROW_H
 #define LOCKSTEP_SERVICE_KV_ROW_H
 
-#include "service/kv/call/kv_value.h"
+#include "service/kv/store/kv_section.h"
 
 /* To be read only. */
 struct items kv_row_items(const struct kv *kv, const char *row);

@@ -5,14 +5,12 @@
  * first do everything that can fail, then what cannot. */
 #include "base/heap_growth.h"
 #include "base/panic.h"
-#include "service/kv/limits/kv_meter.h"
+#include "contract/level.h"
 #include "service/kv/kv_rules.h"
+#include "service/kv/store/kv_section.h"
 #include "service/kv/store/kv_snapshot.h"
+#include "service/kv/store/kv_store_inside.h"
 #include "service/kv/store/kv_use.h"
-#include "service/kv/call/kv_value.h"
-#include "service/kv/shard/kv_shard.h"
-#include "service/kv/transfer/transfer.h"
-#include "service/kv/wait/kv_wait.h"
 
 enum { ROW_CHARGE = 24 };               /* beside its items */
 enum { LARGE_STRING_BYTES = 64 << 10 }; /* a second copy of such a string is worth counting */
@@ -259,8 +257,8 @@ static bool exchange_block(struct kv *kv, const struct spot *spot, struct entry 
     struct table *table = kv->databases[spot->db]->table;
     if (spot->block == NULL)
         return insert(kv, spot, entry);
-    bool wanted = checkpoint_wants(kv, spot) && !kv_checkpoint_write_early(kv, spot);
-    if (wanted && !kv_checkpoint_keep(kv, spot))
+    bool wanted = checkpoint_wants(kv, spot) && !kv->hooks->write_early(kv, spot);
+    if (wanted && !kv_snapshot_keep(kv, spot))
         return false;
     entry->noted = spot->block->noted;
     kv_table_replace(table, spot->hash, spot->block, entry);
@@ -309,7 +307,7 @@ static bool keep_copy(struct kv *kv, const struct spot *spot)
     if (copy.block == NULL)
         return false;
     memcpy(copy.block, spot->block, size);
-    if (kv_checkpoint_keep(kv, &copy))
+    if (kv_snapshot_keep(kv, &copy))
         return true;
     heap_free(kv->heap, copy.block);
     return false;
@@ -325,7 +323,7 @@ static struct entry *block_for(struct kv *kv, const struct spot *spot, size_t va
     if (old != NULL && entry_root(old) == NULL && (entry_has_field(old) || !needs_field(value_size, deadline_ms))) {
         size_t size = entry_block_size(spot->key.size, value_size, entry_has_field(old));
         bool wanted = checkpoint_wants(kv, spot), suits = block_suits(old, size);
-        if (suits && (!wanted || kv_checkpoint_write_early(kv, spot)))
+        if (suits && (!wanted || kv->hooks->write_early(kv, spot)))
             return old;
         if (suits && old->type == TYPE_STRING && entry_value_size(old) < ENTRY_LARGE)
             return keep_copy(kv, spot) ? old : NULL;
@@ -344,21 +342,15 @@ static struct entry *block_for(struct kv *kv, const struct spot *spot, size_t va
 static inline void mark_write(struct kv *kv, const struct spot *spot)
 {
     if (checkpoint_tracks(kv, spot) && (spot->block == NULL || !rule_is_off(kv->spec, SAFEGUARD_WRITES_MARKED)))
-        kv_checkpoint_mark(kv, spot, kv_store_charge(kv, spot->block));
+        kv_snapshot_mark(kv, spot, kv_store_charge(kv, spot->block));
 }
 
-static void note_changed(struct kv *kv, const struct spot *spot)
+static inline void report(struct kv *kv, const struct spot *spot, enum store_change change)
 {
-    kv_notice_key(kv, spot);
-    transfer_note_change(kv, spot);
-    if (kv->waiting.count > 0)
-        kv_wait_stir(kv, spot);
-}
-
-static void note_expired(struct kv *kv, const struct spot *spot)
-{
-    kv->figures.expired += spot->db != KV_OWN && !kv_shard_hides(&kv->shard, spot->key);
-    kv_notify(kv, spot, NOTIFY_EXPIRED, "expired");
+    if (change == STORE_CHANGED)
+        kv_count_change(kv, spot->db);
+    if (change == STORE_EXPIRED || (kv->watchers & WATCHERS_OF_CHANGES) != 0)
+        kv->hooks->changed(kv, spot, change);
 }
 
 /* The old value is freed only when the new one is filled, so both need room for a moment. Growth and scratch together
@@ -371,7 +363,7 @@ static bool may_grow(struct kv *kv, const struct spot *spot, uint64_t after, boo
         return true;
     kv->pool.usage.made += growth;
     bool stays = same_value && (kv->level == 0 || kv->level >= LEVEL_SHARDS);
-    return kv_meter_allows(kv, kv->bytes, growth, after >= LARGE_STRING_BYTES && !stays ? after - growth : 0) &&
+    return kv->hooks->allows(kv, kv->bytes, growth, after >= LARGE_STRING_BYTES && !stays ? after - growth : 0) &&
            kv->bytes + after - old <= bytes_max;
 }
 
@@ -385,12 +377,12 @@ static void become_string(struct kv *kv, struct spot *spot, struct entry *entry,
     entry_set_version(entry, kv->index);
     charge(kv, spot, before, entry_charge(spot->key.size, value_size, deadline_ms));
     if (spot->entry == NULL && spot->block != NULL)
-        note_expired(kv, spot);
+        report(kv, spot, STORE_EXPIRED);
     if (spot->entry == NULL)
-        kv_notify(kv, spot, NOTIFY_NEW, "new");
+        report(kv, spot, STORE_CREATED);
     spot->block = entry;
     spot->entry = deadline_ms > kv->now_ms ? entry : NULL;
-    note_changed(kv, spot);
+    report(kv, spot, STORE_CHANGED);
 }
 
 /* Makes the key a string of that size and deadline, whose bytes the caller fills; with `keep`, it begins with what the
@@ -402,7 +394,7 @@ static struct entry *shape(struct kv *kv, struct spot *spot, size_t value_size, 
     if (after > before && !may_grow(kv, spot, after, keep && value_size == entry_value_size(spot->block), bytes_max))
         return NULL;
     if (value_size >= LARGE_STRING_BYTES && (after > before || checkpoint_wants(kv, spot)))
-        kv_make_room(kv, value_size);
+        kv->hooks->make_room(kv, value_size);
     if (deadline_ms != KV_NEVER && !kv_deadlines_reserve(&kv->databases[spot->db]->deadlines))
         return NULL;
     if (kv->undo.running && !keep)
@@ -440,37 +432,32 @@ const char *kv_store_put_back(struct kv *kv, struct spot *spot, struct entry *bl
     return NULL;
 }
 
-const char *kv_store_put(struct kv_call *call, struct spot *spot, struct span value, int64_t deadline_ms)
+const char *kv_store_set(struct kv *kv, struct spot *spot, struct span value, int64_t deadline_ms, uint64_t bytes_max)
 {
     if (value.size > ENTRY_VALUE_SIZE_MAX)
         return KV_ERROR_SIZE;
-    struct entry *entry = shape(call->kv, spot, value.size, deadline_ms, false, call->bytes_max);
+    struct entry *entry = shape(kv, spot, value.size, deadline_ms, false, bytes_max);
     if (entry == NULL)
         return KV_ERROR_MEMORY;
-    kv_work(call->kv, value.size / KV_BYTES_A_STEP);
+    kv_work(kv, value.size / KV_BYTES_A_STEP);
     if (value.size > 0)
         memcpy(entry_value_bytes(entry), value.data, value.size);
     return NULL;
 }
 
-const char *kv_store_patch(struct kv_call *call, struct spot *spot, uint64_t value_size, uint64_t offset, uint64_t size)
+const char *kv_store_resize(struct kv *kv, struct spot *spot, uint64_t value_size, uint64_t offset, uint64_t size,
+                            uint64_t bytes_max)
 {
     bool exists = spot->entry != NULL;
     size_t old_size = exists ? entry_value_size(spot->entry) : 0;
     if (value_size > ENTRY_VALUE_SIZE_MAX)
         return KV_ERROR_SIZE;
-    bool pads = value_size > old_size && call->bytes_max != UINT64_MAX; /* what is undone must not be stopped */
-    uint64_t padding_steps = pads ? (value_size - old_size) / (KV_BYTES_A_STEP / 4) : 0;
-    if (pads && !kv_meter_allows_work(call, padding_steps))
-        return call->kv->meter.error;
-    if (exists && call->kv->undo.running)
-        kv_undo_note_patch(call->kv, spot, offset < value_size ? offset : value_size,
+    if (exists && kv->undo.running)
+        kv_undo_note_patch(kv, spot, offset < value_size ? offset : value_size,
                            value_size < old_size ? old_size : size);
-    struct entry *entry = shape(call->kv, spot, value_size, spot_deadline_ms(spot), exists, call->bytes_max);
-    if (entry == NULL) {
-        call->kv->pool.usage.work -= padding_steps; /* nothing was padded */
+    struct entry *entry = shape(kv, spot, value_size, spot_deadline_ms(spot), exists, bytes_max);
+    if (entry == NULL)
         return KV_ERROR_MEMORY;
-    }
     if (value_size > old_size)
         memset(entry_value_bytes(entry) + old_size, 0, value_size - old_size);
     return NULL;
@@ -487,7 +474,7 @@ struct items kv_store_take_row(struct kv *kv, struct spot *spot)
     if (checkpoint_wants(kv, spot))
         return items_copy(&row); /* the block stays as it is, until it is exchanged */
     if (checkpoint_tracks(kv, spot))
-        kv_checkpoint_mark(kv, spot, row_charge(row));
+        kv_snapshot_mark(kv, spot, row_charge(row));
     count_row(kv, spot, entry, false);
     if (entry->lodges)
         row = items_copy(&row);
@@ -500,7 +487,7 @@ void kv_store_changed(struct kv *kv, const struct spot *spot)
     mark_write(kv, spot);
     spot->entry->use = kv_use_next(kv, spot, kv->index);
     entry_set_version(spot->entry, kv->index);
-    note_changed(kv, spot);
+    report(kv, spot, STORE_CHANGED);
 }
 
 /* The block that a row was taken out of can have it back as it is. */
@@ -530,32 +517,33 @@ void kv_store_give_row(struct kv *kv, struct spot *spot, struct items row, enum 
     count_row(kv, spot, entry, true);
 }
 
-const char *kv_store_copy(struct kv_call *call, struct spot *spot, const struct entry *source, int64_t deadline_ms)
+const char *kv_store_assign(struct kv *kv, struct spot *spot, const struct entry *source, int64_t deadline_ms,
+                            uint64_t bytes_max)
 {
     if (source->type == TYPE_STRING)
-        return kv_store_put(call, spot, entry_value(source), deadline_ms);
-    struct items row = entry_items(call->kv, source);
-    kv_store_give_row(call->kv, spot, items_copy(&row), (enum kv_type)source->type, (enum kv_encoding)source->encoding,
+        return kv_store_set(kv, spot, entry_value(source), deadline_ms, bytes_max);
+    struct items row = entry_items(kv, source);
+    kv_store_give_row(kv, spot, items_copy(&row), (enum kv_type)source->type, (enum kv_encoding)source->encoding,
                       deadline_ms);
     return NULL;
 }
 
-const char *kv_store_expire(struct kv_call *call, struct spot *spot, int64_t deadline_ms)
+const char *kv_store_set_deadline(struct kv *kv, struct spot *spot, int64_t deadline_ms, uint64_t bytes_max)
 {
     if (spot->entry->type != TYPE_STRING)
-        return kv_store_copy(call, spot, spot->entry, deadline_ms);
-    if (call->kv->undo.running)
-        kv_undo_note_patch(call->kv, spot, 0, 0);
+        return kv_store_assign(kv, spot, spot->entry, deadline_ms, bytes_max);
+    if (kv->undo.running)
+        kv_undo_note_patch(kv, spot, 0, 0);
     size_t size = entry_value_size(spot->entry);
-    return shape(call->kv, spot, size, deadline_ms, true, call->bytes_max) == NULL ? KV_ERROR_MEMORY : NULL;
+    return shape(kv, spot, size, deadline_ms, true, bytes_max) == NULL ? KV_ERROR_MEMORY : NULL;
 }
 
 const char *kv_store_drop(struct kv *kv, struct spot *spot)
 {
     if (spot->block == NULL)
         return NULL;
-    bool wanted = checkpoint_wants(kv, spot) && !kv_checkpoint_write_early(kv, spot);
-    if (wanted && !kv_checkpoint_keep(kv, spot))
+    bool wanted = checkpoint_wants(kv, spot) && !kv->hooks->write_early(kv, spot);
+    if (wanted && !kv_snapshot_keep(kv, spot))
         return KV_ERROR_MEMORY;
     bool handed_over = !wanted && kv_store_hands_over(kv, spot->block);
     if (handed_over)
@@ -563,10 +551,10 @@ const char *kv_store_drop(struct kv *kv, struct spot *spot)
     else if (kv->undo.running)
         kv_undo_note(kv, spot);
     if (checkpoint_tracks(kv, spot) && !rule_is_off(kv->spec, SAFEGUARD_DELETIONS_MARKED))
-        kv_checkpoint_mark(kv, spot, kv_store_charge(kv, spot->block));
+        kv_snapshot_mark(kv, spot, kv_store_charge(kv, spot->block));
     if (spot->entry == NULL)
-        note_expired(kv, spot);
-    note_changed(kv, spot);
+        report(kv, spot, STORE_EXPIRED);
+    report(kv, spot, STORE_CHANGED);
     kv_gone_note(kv, spot);
     charge(kv, spot, block_charge(spot->block), 0);
     unindex(kv, spot);

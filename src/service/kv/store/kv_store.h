@@ -1,11 +1,38 @@
-/* The store: keys with their values, versions and deadlines, in databases. */
+/* The store: keys with their values, versions and deadlines, in databases.
+ *
+ * It calls nothing of the service above it. It reports changes through one hook, and knows nobody who listens
+ * (kv_watchers.c does). tests/service_layout_test.py enforces that. */
 #ifndef LOCKSTEP_SERVICE_KV_STORE_H
 #define LOCKSTEP_SERVICE_KV_STORE_H
 
 #include "base/panic.h"
 #include "service/kv/store/kv_store_state.h"
 
+#define KV_ERROR_SIZE "ERR string exceeds maximum allowed size (proto-max-bulk-len)"
+#define KV_ERROR_MEMORY "OOM command not allowed when used memory > 'maxmemory'."
+
 struct kv;
+
+enum store_change {
+    STORE_EXPIRED, /* the spot's block has outlived its deadline, and goes */
+    /* These two are reported only while a bit of WATCHERS_OF_CHANGES is set. */
+    STORE_CREATED, /* the key was absent; STORE_CHANGED follows */
+    STORE_CHANGED, /* the key has changed, or is about to go */
+    /* Of these two, the spot has only its database. */
+    STORE_REPLACED, /* other keys stand under that number now */
+    STORE_FLUSHED,  /* it was flushed or swapped, even if it was empty */
+};
+
+/* All that the store knows of the service around it. */
+struct store_hooks {
+    void (*changed)(struct kv *kv, const struct spot *spot, enum store_change change);
+    /* May data of `data_bytes` grow by `growth`, while the change holds `scratch` bytes more for a moment? */
+    bool (*allows)(struct kv *kv, uint64_t data_bytes, uint64_t growth, uint64_t scratch);
+    /* Frees what only this member holds, until the heap has room for so many bytes more. */
+    void (*make_room)(struct kv *kv, uint64_t bytes);
+    /* Offers an old version to the running checkpoint at once. False: the store has to keep it (kv_snapshot.h). */
+    bool (*write_early)(struct kv *kv, const struct spot *spot);
+};
 
 static inline int64_t spot_deadline_ms(const struct spot *spot)
 {
@@ -21,7 +48,7 @@ static inline struct span entry_string(const struct kv *, const struct entry *en
     return entry_value(entry);
 }
 
-/* To be written: those that kv_store_patch allows, or all of a block from kv_store_block. */
+/* To be written: those that kv_store_resize allows, or all of a block from kv_store_block. */
 static inline uint8_t *entry_string_bytes(struct kv *, struct entry *entry)
 {
     return entry_value_bytes(entry);
@@ -37,9 +64,8 @@ static inline struct items entry_items_view(const struct kv *, const struct entr
 }
 
 /* --- kv_store.c: entries and everything that goes with them. A change gives its key the present index as version.
- * Texts are errors, and then nothing has changed; NULL is success. --- */
-
-struct kv_call;
+ * Texts are errors, and then nothing has changed; NULL is success. The data may grow up to `bytes_max`, if the hook
+ * allows it; with UINT64_MAX nobody is asked. --- */
 
 struct spot kv_store_find(const struct kv *kv, uint32_t db, struct span key);
 
@@ -47,24 +73,23 @@ struct spot kv_store_find(const struct kv *kv, uint32_t db, struct span key);
 uint64_t kv_store_version(const struct kv *kv, uint32_t db, struct span key);
 
 /* Makes the key a string, whatever it was, with that deadline (KV_NEVER: none). */
-const char *kv_store_put(struct kv_call *call, struct spot *spot, struct span value, int64_t deadline_ms);
+const char *kv_store_set(struct kv *kv, struct spot *spot, struct span value, int64_t deadline_ms, uint64_t bytes_max);
 
 /* Makes a string, or an absent key, `value_size` long, padded with zeros. The caller may then write `size` bytes from
  * `offset` on, in entry_string_bytes, and no others. */
-const char *kv_store_patch(struct kv_call *call, struct spot *spot, uint64_t value_size, uint64_t offset,
-                           uint64_t size);
+const char *kv_store_resize(struct kv *kv, struct spot *spot, uint64_t value_size, uint64_t offset, uint64_t size,
+                            uint64_t bytes_max);
 
 /* Makes the key hold what another entry does, of any type. O(1) but for strings. */
-const char *kv_store_copy(struct kv_call *call, struct spot *spot, const struct entry *source, int64_t deadline_ms);
+const char *kv_store_assign(struct kv *kv, struct spot *spot, const struct entry *source, int64_t deadline_ms,
+                            uint64_t bytes_max);
 
 /* Would a deletion of this entry hand its block to the undoing, which then needs no copy? That holds unless a
  * checkpoint wants the block too. */
 bool kv_store_hands_over(const struct kv *kv, const struct entry *entry);
-/* Makes such a block the value of its key again, as kv_store_put would with a copy. */
-const char *kv_store_put_back(struct kv *kv, struct spot *spot, struct entry *block, int64_t deadline_ms);
 
 /* Changes the deadline of an existing key, to one after `now`. */
-const char *kv_store_expire(struct kv_call *call, struct spot *spot, int64_t deadline_ms);
+const char *kv_store_set_deadline(struct kv *kv, struct spot *spot, int64_t deadline_ms, uint64_t bytes_max);
 
 /* Deletes what lies under a spot, if anything. Fails only when an old version cannot be kept for the checkpoint. */
 const char *kv_store_drop(struct kv *kv, struct spot *spot);
@@ -109,17 +134,11 @@ void kv_collect(struct kv *kv, uint64_t bytes);
 /* Between deliveries: does a bounded piece, if the heap needs it. True: there is more to do. */
 bool kv_compact(struct kv *kv);
 
-/* --- kv_undo.c: all or nothing, for a script or a transaction. One may lie inside another. --- */
+/* --- kv_undo.c: all or nothing. Commands use kv_undo_begin and kv_undo_end (kv_watchers.h). --- */
 
-void kv_undo_begin(struct kv *kv);
-/* `keep` false: all keys and databases are as they were, but for their versions, and nobody is notified. */
-void kv_undo_end(struct kv *kv, bool keep);
-
-/* For the store, before it changes: a key as a whole; the deadline, the size and some bytes of a string; a database. */
-void kv_undo_note(struct kv *kv, const struct spot *spot);
-void kv_undo_note_patch(struct kv *kv, const struct spot *spot, uint64_t offset, uint64_t size);
-void kv_undo_note_database(struct kv *kv, uint32_t db);
-/* In the place of kv_undo_note: takes over the block of a string that is being deleted. */
-void kv_undo_take(struct kv *kv, const struct spot *spot);
+typedef struct spot store_finder(struct kv *kv, uint32_t db, struct span key);
+void kv_store_undo_begin(struct kv *kv);
+/* `keep` false: the changes are taken back, each at the spot that `find` gives. */
+void kv_store_undo_end(struct kv *kv, bool keep, store_finder *find);
 
 #endif

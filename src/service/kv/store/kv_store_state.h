@@ -3,9 +3,9 @@
 #define LOCKSTEP_SERVICE_KV_STORE_STATE_H
 
 #include "service/kv/kv.h"
-#include "service/kv/shard/kv_slots.h"
 #include "service/kv/store/kv_changes.h"
 #include "service/kv/store/kv_deadline.h"
+#include "service/kv/store/kv_slot_index.h"
 #include "service/kv/store/kv_table.h"
 
 /* Behind the clients' databases is one that they cannot reach. What the service must remember beside their keys are
@@ -19,6 +19,7 @@ struct database {
     struct items queues; /* the hashes of the keys that are queues; no part of the state */
     uint64_t bytes;      /* charged for the entries */
     uint32_t users;      /* the service, a checkpoint, what undoes a flush */
+    bool has_copies;     /* it stands in for another, so what leaves it is not gone (kv_gone.h) */
     struct slot_index slots;
     struct changes changes;
     struct items base_rows; /* the large values that the base has of it, by key (kv_base_rows.h) */
@@ -35,18 +36,15 @@ struct base_row {
     uint64_t first, count;
 };
 
-/* What was changed since kv_undo_begin (kv_undo.c). */
+/* What was changed since kv_store_undo_begin (kv_undo.c). */
+enum { UNDO_DEPTH_MAX = 2 };
 struct kv_undo {
     bool running;
     struct undo_step *last;
     uint64_t bytes;     /* that the steps hold */
     uint64_t row_bytes; /* of the rows and databases that they share with the store, or have taken from it */
-    uint32_t depth;     /* calls of kv_undo_begin that are not ended */
-    struct undo_mark {
-        struct undo_step *last;
-        size_t notices_size;
-        uint64_t audit_digest;
-    } marks[2];
+    uint32_t depth;     /* calls of it that are not ended */
+    struct undo_step *marks[UNDO_DEPTH_MAX]; /* `last` at each of those calls */
 };
 
 /* A pass over all blocks (kv_compact.c). */

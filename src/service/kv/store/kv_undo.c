@@ -2,7 +2,7 @@
  * first, through the store again. A row is kept by sharing it, and of a string that is patched only the bytes that
  * change: so a step costs what the change does. */
 #include "base/panic.h"
-#include "service/kv/lock/kv_lock.h"
+#include "service/kv/store/kv_store_inside.h"
 
 enum step_kind { WAS_ABSENT, WAS_WHOLE, WAS_TAKEN, WAS_PATCHED, WAS_DATABASE };
 
@@ -108,43 +108,42 @@ static void forget_noted(const struct undo_step *step)
         entry->noted = false;
 }
 
-void kv_undo_begin(struct kv *kv)
+void kv_store_undo_begin(struct kv *kv)
 {
     enum { STEPS_A_KEY = 8 };
     struct kv_undo *undo = &kv->undo;
-    invariant(undo->depth < sizeof undo->marks / sizeof undo->marks[0], "KV-UNDO at most one inside another");
+    invariant(undo->depth < UNDO_DEPTH_MAX, "KV-UNDO at most one inside another");
     for (const struct undo_step *step = undo->last; step != NULL; step = step->before) {
         forget_noted(step);
         kv_work(kv, STEPS_A_KEY);
     }
-    undo->marks[undo->depth++] = (struct undo_mark){undo->last, kv->notices.size, kv->audit.digest};
+    undo->marks[undo->depth++] = undo->last;
     undo->running = true;
 }
 
-static const char *unpatch(struct kv_call *call, struct spot *spot, const struct undo_step *step)
+static const char *unpatch(struct kv *kv, struct spot *spot, const struct undo_step *step)
 {
     struct span bytes = entry_value(step->old);
-    const char *error = kv_store_expire(call, spot, step->deadline_ms);
+    const char *error = kv_store_set_deadline(kv, spot, step->deadline_ms, UINT64_MAX);
     if (error == NULL)
-        error = kv_store_patch(call, spot, step->value_size, step->offset, bytes.size);
+        error = kv_store_resize(kv, spot, step->value_size, step->offset, bytes.size, UINT64_MAX);
     if (error == NULL)
         memcpy(entry_value_bytes(spot->entry) + step->offset, bytes.data, bytes.size);
     return error;
 }
 
-static void take_back(struct kv *kv, const struct undo_step *step)
+static void take_back(struct kv *kv, const struct undo_step *step, store_finder *find)
 {
     if (step->kind == WAS_DATABASE) {
         step->database->users++;
         kv_database_replace(kv, step->db, step->database);
         return;
     }
-    struct kv_call call = kv_call_own(kv, step->db);
-    struct spot spot = kv_call_find(&call, entry_key(step->old));
+    struct spot spot = find(kv, step->db, entry_key(step->old));
     const char *error = step->kind == WAS_ABSENT  ? kv_store_drop(kv, &spot)
                         : step->kind == WAS_TAKEN ? kv_store_put_back(kv, &spot, step->old, step->deadline_ms)
-                        : step->kind == WAS_WHOLE ? kv_store_copy(&call, &spot, step->old, step->deadline_ms)
-                                                  : unpatch(&call, &spot, step);
+                        : step->kind == WAS_WHOLE ? kv_store_assign(kv, &spot, step->old, step->deadline_ms, UINT64_MAX)
+                                                  : unpatch(kv, &spot, step);
     invariant(error == NULL, "KV-UNDO there is room for what was there");
 }
 
@@ -157,28 +156,22 @@ static void step_free(struct kv *kv, struct undo_step *step, bool undone)
     heap_free(kv->heap, step);
 }
 
-void kv_undo_end(struct kv *kv, bool keep)
+void kv_store_undo_end(struct kv *kv, bool keep, store_finder *find)
 {
     struct kv_undo *undo = &kv->undo;
-    const struct undo_mark *mark = &undo->marks[--undo->depth];
+    const struct undo_step *mark = undo->marks[--undo->depth];
     if (keep && undo->depth > 0)
         return; /* its steps now belong to the outer one */
     bool listens = kv->gone.listens;
     undo->running = kv->gone.listens = false;
-    for (struct undo_step *step; (step = undo->last) != mark->last;) {
+    for (struct undo_step *step; (step = undo->last) != mark;) {
         undo->last = step->before;
         if (!keep)
-            take_back(kv, step);
+            take_back(kv, step, find);
         step_free(kv, step, !keep);
     }
     kv->gone.listens = listens;
     undo->running = undo->depth > 0;
     if (!undo->running)
         undo->bytes = undo->row_bytes = 0;
-    if (keep)
-        return;
-    kv->notices.size = mark->notices_size;
-    kv->audit.digest = mark->audit_digest;
-    kv_settings_load(kv);
-    kv_leases_load(kv);
 }

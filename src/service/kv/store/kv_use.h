@@ -15,6 +15,12 @@ static inline bool kv_use_is_counted(const struct kv *kv)
     return kv->settings[KV_POLICY] == POLICY_ALLKEYS_LFU || kv->settings[KV_POLICY] == POLICY_VOLATILE_LFU;
 }
 
+static inline bool kv_use_matters(const struct kv *kv)
+{
+    return kv_use_is_counted(kv) || kv->settings[KV_POLICY] == POLICY_ALLKEYS_LRU ||
+           kv->settings[KV_POLICY] == POLICY_VOLATILE_LRU;
+}
+
 static inline uint32_t kv_use_of(const struct kv *kv, uint32_t idle_s, uint32_t count)
 {
     return ((uint32_t)(kv->now_ms / 1000) - idle_s) << 8 | count;

@@ -11,7 +11,8 @@
  *
  * Who writes a locked key waits. Who reads one waits only if it has a draft that may be committed elsewhere by now.
  *
- *     tx_gate.c       who must wait; deferring
+ *     tx_gate.c       who must wait
+ *     tx_defer.c      deferring
  *     tx_detain.c     commands that wait
  *     tx_step.c       a step
  *     tx_workspace.c  the private copies; values that travel
@@ -69,10 +70,6 @@ bool tx_stops_script(struct kv *kv, const struct command *command);
 /* Must a waiter's command? Then all waiters are stirred when keys are released. */
 bool tx_stops_waiter(struct kv *kv, const struct command *command);
 
-/* While a step runs. False after an answered error. */
-bool tx_step_admits(struct kv_call *call);
-/* While a step runs: one of its commands has failed with that error, whose text outlasts the step. */
-void tx_step_notes_failure(const struct kv_call *call, const char *error);
 /* While a step runs: a command needs that key of another group. False: the front cannot lend it, or no step runs. */
 bool tx_step_wants(struct kv *kv, uint32_t db, struct span key);
 /* While a step runs: kv_call_find for a key that the caller then deletes. A string may come without its bytes, so that

@@ -84,8 +84,7 @@ const struct entry *draft_value(struct kv *kv, struct tx_id id, uint32_t db, str
 
 static void assign(struct kv *kv, struct spot *spot, const struct entry *value)
 {
-    struct kv_call call = kv_call_own(kv, spot->db);
-    const char *error = value != NULL ? kv_store_copy(&call, spot, value, entry_deadline_ms(value))
+    const char *error = value != NULL ? kv_store_assign(kv, spot, value, entry_deadline_ms(value), UINT64_MAX)
                                       : kv_store_drop(kv, spot);
     invariant(error == NULL, "KV-TX the heap has the room that the limit of the data leaves");
 }

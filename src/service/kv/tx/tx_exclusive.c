@@ -13,6 +13,7 @@
 #include "base/panic.h"
 #include "service/kv/call/kv_answer.h"
 #include "service/kv/kv_exec.h"
+#include "service/kv/kv_watchers.h"
 #include "service/kv/shard/kv_shard.h"
 #include "service/kv/transfer/transfer.h"
 #include "service/kv/tx/tx_driven.h"

@@ -130,36 +130,13 @@ bool tx_stops_waiter(struct kv *kv, const struct command *command)
     return stops;
 }
 
-/* ---- deferring (node/kernel/node_defer.c has the other half) ---- */
+/* ---- a delivered command ---- */
 
 static bool would_overtake(const struct kv_call *call, const struct command *command, struct item_key origin)
 {
     struct span value;
     return !call->read && (command->flags & KV_FLAG_FOLLOWS) != 0 &&
            kv_row_get(call->kv, TX_DEFERRING, origin, &value) && !rule_is_off(call->kv->spec, TX_FOLLOWERS_PASS);
-}
-
-void tx_defer_for_room(struct kv_call *call, const struct command *command)
-{
-    if (!kv_answer_defer(call) || call->read || command->op == OP_TX_AWAIT)
-        return; /* a front sends nothing behind TX_AWAIT */
-    kv_row_put(call->kv, TX_DEFERRING, tx_number_key(call->kv->audit.origin, 4), (struct span){0});
-    tx_count(call->kv);
-}
-
-void tx_defer_followers(struct kv_call *call)
-{
-    struct kv *kv = call->kv;
-    if (!call->read)
-        kv_row_put(kv, TX_DEFERRING, tx_number_key(kv->audit.origin, 4), (struct span){0});
-    tx_count(kv);
-}
-
-void tx_defer(struct kv_call *call)
-{
-    (void)reply_append(call->reply, span_string(SERVICE_DEFERRED));
-    tx_defer_followers(call);
-    call->kv->tx.hindrance.kind = HINDERED_NOT;
 }
 
 void tx_execute(struct kv_call *call, const struct command *command)

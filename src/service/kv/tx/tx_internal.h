@@ -18,6 +18,8 @@
 #ifndef LOCKSTEP_SERVICE_KV_TX_INTERNAL_H
 #define LOCKSTEP_SERVICE_KV_TX_INTERNAL_H
 
+#include "service/kv/call/kv_value.h"
+#include "service/kv/limits/kv_meter.h"
 #include "service/kv/store/kv_row.h"
 #include "service/kv/tx/tx.h"
 
@@ -102,8 +104,6 @@ void part_store(struct kv *kv, const struct tx_part *part);
 void part_end(struct kv *kv, const struct tx_part *part, bool commits);
 bool part_holder(const struct kv *kv, struct span key, struct tx_id *out);
 void part_lock(struct kv *kv, struct tx_part *part, struct span key);
-/* Brings kv.tx up to date with the numbers of rows. */
-void tx_count(struct kv *kv);
 
 /* --- tx_draft.c --- */
 
@@ -207,6 +207,7 @@ bool workspace_run(struct kv_call *call, const struct tx_step *step, struct tx_p
 
 /* While one runs. */
 const struct tx_step *workspace_step(const struct kv *kv);
+struct spot tx_workspace_find(struct kv *kv, uint32_t db, struct span key);
 
 /* --- tx_monitor.c --- */
 
@@ -216,9 +217,14 @@ void monitor_tell(struct kv *kv, const struct tx_step *step, struct span bytes, 
 /* The same for all commands of a step that has had no workspace. */
 void monitor_tell_step(struct kv *kv, const struct tx_step *step);
 
-/* --- tx_step.c --- */
+/* --- tx_step_open.c --- */
 
 bool step_open(const struct command *command, struct tx_step *out);
+
+/* --- tx_defer.c --- */
+
+/* Brings kv.tx up to date with the numbers of rows. */
+void tx_count(struct kv *kv);
 
 /* --- tx_gate.c --- */
 

@@ -77,13 +77,6 @@ void part_store(struct kv *kv, const struct tx_part *part)
     tx_count(kv);
 }
 
-void tx_count(struct kv *kv)
-{
-    kv->tx.parts = kv_row_count(kv, TX_PARTS);
-    kv->tx.gated = kv->tx.parts > 0 || kv_row_count(kv, TX_DEFERRING) > 0;
-    kv->tx.busy = kv->tx.parts > 0 || kv_row_count(kv, TX_LETTERS) > 0 || kv_row_count(kv, TX_DETAINED) > 0;
-}
-
 void tx_load(struct kv *kv)
 {
     struct kv_row_walk walk = kv_row_walk(kv, TX_PARTS, (struct item_key){0});

@@ -16,24 +16,6 @@ static const char closed[] = "ABORTED a group of the transaction is being droppe
 static const char unprepared[] = "ABORTED an outside participant has not prepared the transaction, or could not "
                                  "commit it (see the nodes' logs); nothing of it has taken effect";
 
-static bool head_open(struct span head, struct tx_step *out)
-{
-    bool is_driven = head.size == TX_HEAD_SIZE + TX_DRIVEN_SIZE;
-    out->manner = is_driven ? head.data[TX_HEAD_SIZE] | TX_DRIVEN : 0;
-    out->time_ms = is_driven ? (int64_t)load_u64(head.data + TX_HEAD_SIZE + 1) : 0;
-    return tx_head_load(is_driven ? span_of(head.data, TX_HEAD_SIZE) : head, &out->head);
-}
-
-bool step_open(const struct command *command, struct tx_step *out)
-{
-    struct span head = {0};
-    out->commands = command->arguments;
-    out->count = command->argc - TX_STEP_ARGUMENTS;
-    return command->op == OP_TX_STEP && argument_next(&out->commands, &head) && head_open(head, out) &&
-           argument_next(&out->commands, &out->others) && argument_next(&out->commands, &out->watched) &&
-           argument_next(&out->commands, &out->parcel);
-}
-
 /* ---- keys that are known beforehand ---- */
 
 /* The directory lags for as long as a transfer lasts, so the error tells the front how far that has come. */

@@ -63,6 +63,7 @@ static void stand_in(struct kv *kv, uint32_t db)
     if (kv->tx.spares[db] == NULL)
         kv->tx.spares[db] = kv_database_create(kv);
     invariant(kv->tx.spares[db] != NULL, "KV-TX room for empty databases was seen to");
+    kv->tx.spares[db]->has_copies = true;
     kv->tx.workspace->real[db] = kv->databases[db];
     kv->databases[db] = kv->tx.spares[db];
 }
@@ -70,11 +71,6 @@ static void stand_in(struct kv *kv, uint32_t db)
 const struct tx_step *workspace_step(const struct kv *kv)
 {
     return kv->tx.workspace->step;
-}
-
-struct meter_step *tx_step_meter(const struct kv *kv)
-{
-    return kv->tx.workspace != NULL && kv_meter_counts_rewrites(kv) ? &kv->tx.workspace->meter : NULL;
 }
 
 static void count_copy(struct kv *kv, const struct entry *copy)
@@ -88,7 +84,6 @@ static void count_copy(struct kv *kv, const struct entry *copy)
 /* Nobody is told, and no script's undoing takes it back. */
 static void copy_in(struct kv *kv, struct spot *spot, const struct entry *source)
 {
-    struct kv_call call = kv_call_own(kv, spot->db);
     bool undoes = kv->undo.running;
     uint8_t wanted = kv->telling.wanted;
     bool is_empty = (kv->tx.workspace->deleting || kv->tx.workspace->keys_only) && source->type == TYPE_STRING;
@@ -98,8 +93,8 @@ static void copy_in(struct kv *kv, struct spot *spot, const struct entry *source
     kv->telling.wanted = 0;
     if (!kv_meter_allows(kv, kv->bytes, 0, value_size) ||
         !kv_store_has_room(kv, COPIES * (source->key_size + value_size)) ||
-        (is_empty ? kv_store_put(&call, spot, (struct span){0}, deadline_ms)
-                  : kv_store_copy(&call, spot, source, deadline_ms)) != NULL)
+        (is_empty ? kv_store_set(kv, spot, (struct span){0}, deadline_ms, UINT64_MAX)
+                  : kv_store_assign(kv, spot, source, deadline_ms, UINT64_MAX)) != NULL)
         kv->tx.workspace->error = KV_ERROR_MEMORY;
     else
         count_copy(kv, spot->block);
@@ -376,7 +371,7 @@ static struct span name_for_clients(const struct kv_call *call)
     return span_string(op == call->spec->op ? call->spec->name : command_by_op(op)->name);
 }
 
-bool tx_step_admits(struct kv_call *call)
+static bool admits(struct kv_call *call)
 {
     const struct command_spec *spec = call->spec;
     uint32_t flags = call->kv->tx.workspace->step->head.flags;
@@ -398,7 +393,7 @@ bool tx_step_admits(struct kv_call *call)
     return admitted && excerpts_admit(&call->kv->tx.workspace->excerpts, call);
 }
 
-void tx_step_notes_failure(const struct kv_call *call, const char *error)
+static void note_failure(const struct kv_call *call, const char *error)
 {
     struct workspace *space = call->kv->tx.workspace;
     uint16_t op = call->command != NULL ? call->command->op : 0;
@@ -407,7 +402,7 @@ void tx_step_notes_failure(const struct kv_call *call, const char *error)
 }
 
 /* The step's notices are replicated, so these are kept apart. */
-void tx_workspace_tell(struct kv *kv, struct span command, bool scripted)
+static void note_executed(struct kv *kv, struct span command, bool scripted)
 {
     enum { HEAP_SHARE = 16 };
     struct workspace *space = kv->tx.workspace;
@@ -422,6 +417,8 @@ void tx_workspace_tell(struct kv *kv, struct span command, bool scripted)
     at[ARGUMENT_HEADER_SIZE] = scripted;
     memcpy(at + ARGUMENT_HEADER_SIZE + 1, command.data, command.size);
 }
+
+static const struct kv_overlay OVERLAY = {tx_workspace_find, admits, note_failure, note_executed};
 
 static void tell_executed(struct kv *kv, const struct workspace *space)
 {
@@ -542,6 +539,8 @@ static void clear(struct kv *kv)
     buffer_free(&space->wanted);
     loans_free(&space->loans);
     kv->tx.workspace = NULL;
+    kv->overlay = NULL;
+    kv->meter.step = NULL;
 }
 
 /* The commands' answers are there; the parcel follows them. */
@@ -602,6 +601,8 @@ bool workspace_run(struct kv_call *call, const struct tx_step *step, struct tx_p
     struct buffer parcel = {.heap = kv->heap};
     uint64_t bytes_before = kv_bytes(kv), data_bytes = kv->bytes;
     kv->tx.workspace = &space;
+    kv->overlay = &OVERLAY;
+    kv->meter.step = &space.meter;
     driven_begin_answer(call, step);
     struct buffer notices = run_for_notices(call, &parcel);
     answer(call, buffer_span(&parcel));

@@ -56,6 +56,7 @@ void kv_wait_load(struct kv *kv)
     struct items waiters = kv_value_own(kv, WAITERS).items, timeouts = kv_value_own(kv, TIMEOUTS).items;
     kv->waiting.stirred.pool = kv->waiting.marked.pool = &kv->pool;
     kv->waiting.count = items_count(&waiters);
+    kv_set_watcher(kv, WATCHER_WAITERS, kv->waiting.count > 0);
     kv->waiting.lines = kv_value_own(kv, LINES).items;
     kv->waiting.due_ns = items_count(&timeouts) == 0 ? SERVICE_NO_TICK
                                                      : (int64_t)item_key_number(items_at(&timeouts, 0).key, 0, 8);

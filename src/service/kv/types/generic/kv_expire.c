@@ -57,7 +57,7 @@ bool kv_expire_conditions_hold(unsigned conditions, int64_t present_ms, int64_t 
 
 static bool set_deadline(struct kv_call *call, struct spot *spot, int64_t deadline_ms, const char *event)
 {
-    if (kv_call_failed(call, kv_store_expire(call, spot, deadline_ms)))
+    if (kv_call_failed(call, kv_store_set_deadline(call->kv, spot, deadline_ms, call->bytes_max)))
         return false;
     kv_notify(call->kv, spot, NOTIFY_GENERIC, event);
     return true;

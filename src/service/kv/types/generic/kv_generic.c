@@ -58,7 +58,8 @@ static const char *copy(struct kv_call *call, const struct spot *from, struct sp
         const struct items stream = entry_items(call->kv, from->entry);
         error = kv_route_stream_error(call->kv, to->key, &stream);
     }
-    return error != NULL ? error : kv_store_copy(call, to, from->entry, entry_deadline_ms(from->entry));
+    return error != NULL ? error
+                         : kv_store_assign(call->kv, to, from->entry, entry_deadline_ms(from->entry), call->bytes_max);
 }
 
 /* Moves the value and the deadline of one key to another, which differs from it. */

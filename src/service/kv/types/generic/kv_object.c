@@ -1,6 +1,8 @@
 /* OBJECT and MEMORY: how keys are kept. Sizes are those that maxmemory counts, which are the same on all members. */
 #include "contract/text.h"
 #include "service/kv/call/kv_call.h"
+#include "service/kv/limits/kv_evict.h"
+#include "service/kv/shard/kv_shard.h"
 #include "service/kv/store/kv_use.h"
 
 /* NULL after the answer that there is none. */
@@ -76,7 +78,7 @@ void kv_memory_usage(struct kv_call *call)
 
 void kv_memory_stats(struct kv_call *call)
 {
-    uint64_t keys = kv_service.item_count(call->kv), own = call->kv->databases[KV_OWN]->bytes;
+    uint64_t keys = kv_item_count(call->kv), own = call->kv->databases[KV_OWN]->bytes;
     const struct {
         const char *name;
         uint64_t value;
@@ -100,8 +102,8 @@ void kv_memory_doctor(struct kv_call *call)
     struct text text = text_begin(report, sizeof report);
     text_add(&text, "The group default holds ");
     text_add_u64(&text, call->kv->bytes);
-    text_add(&text, kv_service.evicts(call->kv) ? " bytes. At maxmemory it evicts."
-                                                : " bytes. At maxmemory it has nothing to evict, and refuses more.");
+    text_add(&text, kv_evicts(call->kv) ? " bytes. At maxmemory it evicts."
+                                        : " bytes. At maxmemory it has nothing to evict, and refuses more.");
     text_add(&text, " INFO memory tells what this node takes, MEMORY USAGE what a key does.\n");
     (void)reply_verbatim(call->reply, span_string(report));
 }

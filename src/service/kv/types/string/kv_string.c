@@ -139,7 +139,7 @@ void kv_getex(struct kv_call *call)
         return;
     if (deadline_ms <= call->kv->now_ms)
         kv_call_delete(call, &spot);
-    else if (!kv_call_failed(call, kv_store_expire(call, &spot, deadline_ms)))
+    else if (!kv_call_failed(call, kv_store_set_deadline(call->kv, &spot, deadline_ms, call->bytes_max)))
         kv_notify(call->kv, &spot, NOTIFY_GENERIC, options.persist ? "persist" : "expire");
 }
 
