@@ -9,7 +9,8 @@
  *  11   release 1.0, and the lowest that is served; level_replayed.h has those before it
  *  12   the password is the cluster's, and peers prove a secret; what rested on a right ends with it; a cluster's
  *       number tells its age; MQTT queues and routes from channels drop nothing; groups remember removed keys, and by
- *       how much their time is ahead; leases outlast nodes; a first split may stop half-way
+ *       how much their time is ahead; leases outlast nodes; a first split may stop half-way; values
+ *       travel between groups as checkpoints have them
  *
  * A directory that holds anything above level 1 says so in its identity, which an older build refuses. */
 #ifndef LOCKSTEP_CONTRACT_LEVEL_H
@@ -34,6 +35,7 @@ enum {
     LEVEL_MONITORED_STEPS = 12, /* monitors hear of the steps of transactions */
     LEVEL_COMMAND_RATES = 12,   /* nodes report the commands of clients for each shard */
     LEVEL_TX_DO = 12,           /* commands can be marked as part of a transaction */
+    LEVEL_RECORDS = 12,         /* transfers and loans consist of a checkpoint's records; any two groups use loans */
     LEVEL_NEWEST = 12,
 };
 

@@ -273,7 +273,7 @@ void coordinator_hear(struct coordinator *coordinator, const struct answer *answ
         repeat_at(coordinator, coordinator->parties[move->party].group);
         return;
     }
-    if (answer->kind == ANSWER_VALUE && move->flags == TX_HOST && tx_text_begins(value, "$")) {
+    if (answer->kind == ANSWER_VALUE && (move->flags & TX_HOST) != 0 && tx_text_begins(value, "$")) {
         want(coordinator, resp_content(value));
         return;
     }

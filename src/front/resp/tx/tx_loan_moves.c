@@ -23,7 +23,7 @@ static struct span later_of(const struct lender *lender)
 static struct party *move_at(struct coordinator *coordinator, uint32_t party, uint32_t flags)
 {
     coordinator->move = 0;
-    coordinator->moves[0] = (struct move){party, TX_LOANS | flags};
+    coordinator->moves[0] = (struct move){party, TX_LOANS | (coordinator->loans->has_records ? TX_RECORDS : 0u) | flags};
     return &coordinator->parties[party];
 }
 
@@ -181,7 +181,9 @@ static bool plan_hosting(struct coordinator *coordinator)
 {
     struct loan_job *job = coordinator->loans;
     const struct lender *lender = &job->lenders[job->host];
-    struct party *party = move_at(coordinator, job->host, TX_HOST | (tells_all(coordinator) ? TX_MAY_KEEP : 0u));
+    bool may_want = job->hosts_all && coordinator->whole.size > 0;
+    uint32_t flags = TX_HOST | (tells_all(coordinator) ? TX_MAY_KEEP : 0u) | (may_want ? TX_MAY_WANT : 0u);
+    struct party *party = move_at(coordinator, job->host, flags);
     bool is_first = lender->state == LENDER_UNASKED;
     bool locks = is_first && job->locks_ahead;
     buffer_free(&party->parcel);

@@ -1,4 +1,5 @@
 /* Where the commands of a job with loans run, and what they need of their keys (tx_loans.h). */
+#include "access/known_group.h"
 #include "base/compare.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/shards/all_shards.h"
@@ -46,21 +47,32 @@ static bool may_use_undeclared_keys(const struct command *command)
     return false;
 }
 
-/* A group with a prefix has a hash key of its own. */
+static bool any_may_use_undeclared_keys(struct span commands)
+{
+    for (struct command command; next_command(&commands, &command);)
+        if (may_use_undeclared_keys(&command))
+            return true;
+    return false;
+}
+
+static bool may_use_records(const struct coordinator *coordinator)
+{
+    return known_group_has_level(&coordinator->front->access, 0, LEVEL_RECORDS);
+}
+
+/* The old form of loans needs the same hash key in all groups, and a group with a prefix has one of its own. */
 bool loans_suit(struct coordinator *coordinator, struct span commands)
 {
-    struct front *front = coordinator->front;
-    if (!shards_hide_groups(front))
+    bool has_records = may_use_records(coordinator);
+    if (!has_records && (!shards_hide_groups(coordinator->front) || any_may_use_undeclared_keys(commands)))
         return false;
     for (struct command command; next_command(&commands, &command);) {
         struct command_keys keys = keys_of(&command);
         for (struct span key; command_keys_next(&keys, &key);) {
             const struct party *party = plan_party_of(coordinator, key);
-            if (party == NULL || (!party->is_shard && party->group != 0))
+            if (party == NULL || (!has_records && !party->is_shard && party->group != 0))
                 return false;
         }
-        if (may_use_undeclared_keys(&command))
-            return false;
     }
     return true;
 }
@@ -116,6 +128,8 @@ size_t loans_reach(const struct coordinator *coordinator, struct span commands)
     struct precedence precedence = {0};
     struct span rest = commands;
     size_t size = 0;
+    if (any_may_use_undeclared_keys(commands))
+        return commands.size;
     for (struct command command; next_command(&rest, &command); size = commands.size - rest.size) {
         if (!is_hosted(coordinator, &command))
             note_other(&precedence, coordinator->front, &command);
@@ -228,6 +242,8 @@ static bool add_need(struct coordinator *coordinator, struct span key, const str
 static bool add_needs(struct coordinator *coordinator, const struct command *command)
 {
     struct wanted first = wanted_by(command, true), other = wanted_by(command, false);
+    if (coordinator->loans->hosts_all)
+        first = other = (struct wanted){.word = NEED_WHOLE};
     first.db = command->flags & KV_FLAG_DATABASE;
     other.db = command->op == OP_COPY ? database_of_copy(command) : first.db;
     struct command_keys keys = keys_of(command);
@@ -245,17 +261,23 @@ static bool add_lock(struct coordinator *coordinator, const struct command *comm
 
 /* ---- dealing ---- */
 
-bool loans_create(struct coordinator *coordinator)
+bool loans_create(struct coordinator *coordinator, struct span travelling)
 {
     struct heap *heap = coordinator->front->heap;
     struct loan_job *job = heap_alloc_zero(heap, sizeof *job + coordinator->party_count * sizeof job->lenders[0]);
     if (job == NULL)
         return false;
     job->hosted.heap = job->guests.heap = job->bulky.heap = job->piece.heap = heap;
+    job->has_records = may_use_records(coordinator);
+    job->hosts_all = any_may_use_undeclared_keys(travelling);
     job->lender_count = coordinator->party_count;
     for (uint32_t i = 0; i < job->lender_count; i++)
         job->lenders[i] = (struct lender){.commands.heap = heap, .needs.heap = heap, .changed.heap = heap};
     coordinator->loans = job;
+    struct span wanted = buffer_span(&coordinator->lessons.wanted);
+    for (struct tx_parcelled item; job->hosts_all && tx_parcel_next(&wanted, &item);)
+        if (!add_need(coordinator, item.key, &(struct wanted){.db = item.db, .word = NEED_WHOLE}))
+            return false;
     return true;
 }
 
@@ -274,7 +296,7 @@ static bool deal_hosted(struct coordinator *coordinator, const struct command *c
 bool loans_deal(struct coordinator *coordinator, struct command command, bool *hosted)
 {
     struct loan_job *job = coordinator->loans;
-    *hosted = is_hosted(coordinator, &command);
+    *hosted = job->hosts_all || is_hosted(coordinator, &command);
     if (*hosted)
         return deal_hosted(coordinator, &command);
     note_other(&job->precedence, coordinator->front, &command);

@@ -1,4 +1,4 @@
-/* A job whose commands borrow from other shards only what they need (service/kv/tx/tx_loan.h).
+/* A job whose commands borrow from other groups only what they need (service/kv/tx/tx_loan.h).
  *
  * Only the commands with keys of several shards are *hosted*, all in one step. Each other command runs in its own
  * shard: *earlier*, in the step that lends, or *later*, in the step that takes back, if it must follow a hosted one. A
@@ -6,7 +6,10 @@
  *
  * Shards lend in descending order, and lock all keys of the job when they do. The host is the last one, unless a shard
  * has kept large inputs to itself. Then all are asked, and the one with the most becomes the host. So the moves are not
- * known beforehand: the coordinator only has the present one, and no transaction is repeated to find them. */
+ * known beforehand: the coordinator only has the present one, and no transaction is repeated to find them.
+ *
+ * A script, or a SORT with a pattern, may use any key in any way. If values travel for a job that has one, the last
+ * group hosts all commands and borrows whole values. The keys that it still lacks are added in a new attempt. */
 #ifndef LOCKSTEP_FRONT_TX_LOANS_H
 #define LOCKSTEP_FRONT_TX_LOANS_H
 
@@ -37,6 +40,8 @@ struct lender {
 struct loan_job {
     bool commits, has_run; /* the second: the hosted commands */
     bool has_decided;
+    bool hosts_all;
+    bool has_records; /* TX_RECORDS, for all its steps, even if the level rises meanwhile */
     bool locks_ahead; /* the keys of later stages */
     uint32_t host, home;
     uint32_t hosted_count;
@@ -59,7 +64,8 @@ struct loan_job {
 bool loans_suit(struct coordinator *coordinator, struct span commands);
 /* How many bytes of the commands can be in one stage. */
 size_t loans_reach(const struct coordinator *coordinator, struct span commands);
-bool loans_create(struct coordinator *coordinator);
+/* `travelling` are the job's commands if values travel for any of them, or else empty. */
+bool loans_create(struct coordinator *coordinator, struct span travelling);
 /* Before a command is dealt to its parties. If it is hosted, that is not to be done. */
 bool loans_deal(struct coordinator *coordinator, struct command command, bool *hosted);
 /* The keys of these commands, which belong to later stages, are locked in this one. */

@@ -4,8 +4,8 @@
  * to one group, which executes all, and get back those that changed. Groups are taken in descending order, by all
  * fronts, so whole transactions never wait for each other in a circle; the last one decides, in the same step.
  *
- * Between shards, commands that declare all their keys borrow only what they need, and have moves of their own
- * (tx_loans.h). The rest of this comment is about the others.
+ * They do that by loans, which have moves of their own (tx_loans.h). Only below LEVEL_RECORDS do values travel as DUMP
+ * writes them: for scripts, for patterns, and to or from a group with a prefix. The next paragraph is about that.
  *
  * Of a long queue, a group lends only an excerpt (service/kv/tx/tx_excerpt.h). The host is the last group, unless a
  * shard has refused to lend such a queue whole. In the next attempt that shard only locks its keys in its turn, and is
@@ -440,7 +440,7 @@ const char *plan_commands(struct coordinator *coordinator, struct span commands,
     if (home != host && found.wraps)
         return "CROSSGROUP under ONCE, a transaction with GUARD cannot watch a key of a group that is older than those "
                "of its commands; nothing was executed";
-    if ((lends && !loans_create(coordinator)) ||
+    if ((lends && !loans_create(coordinator, commands)) ||
         !deal(coordinator, commands, watched, found.travels && !lends ? &coordinator->parties[host] : NULL) ||
         (coordinator_has_token(coordinator) &&
          !once_identify(coordinator, commands, commands_span(coordinator, &found))))
@@ -469,7 +469,7 @@ const char *plan_stage(struct coordinator *coordinator, struct span commands, st
     bool locks = stages->has_loans && first && !stages->holds_shards && later.size > 0;
     bool lends = locks || (found.travels && (stages->has_loans || coordinator->lessons.drive.drives) &&
                            loans_suit(coordinator, commands));
-    if ((lends && !loans_create(coordinator)) || (locks && !loans_lock(coordinator, later)) ||
+    if ((lends && !loans_create(coordinator, found.travels ? commands : (struct span){0})) || (locks && !loans_lock(coordinator, later)) ||
         !deal(coordinator, commands, watched, found.travels && !lends ? &coordinator->parties[last] : NULL) ||
         (first && has_token &&
          !once_identify(coordinator, buffer_span(&coordinator->stages.commands), commands_span(coordinator, &found))))

@@ -2,6 +2,7 @@
 #include "service/kv/tx/tx_loan.h"
 
 #include "base/compare.h"
+#include "base/panic.h"
 #include "service/kv/limits/kv_meter.h"
 
 /* For larger inputs it is worth one more step to find the shard that has most of them. */
@@ -9,8 +10,9 @@ enum { KEPT_BYTES_MIN = 16 << 10 };
 
 struct stash_change {
     struct tx_parcelled name;
-    bool is_incoming;       /* it has been unpacked, and is dropped */
-    struct content content; /* of an outgoing one. The row is a copy */
+    bool is_incoming; /* it has been unpacked, and is dropped */
+    bool is_hashed;
+    struct kv_record_value value; /* of an outgoing one. The row is a copy */
 };
 
 struct loans loans_begin(struct kv *kv, const struct tx_step *step)
@@ -49,6 +51,7 @@ static void add_once(struct items *row, const struct item_key *key)
 
 void loans_note_need(struct loans *loans, struct tx_parcelled item)
 {
+    invariant(loan_is_need(item.value), "TX-LOAN each need has a bit");
     const struct item_key name = name_of(item.db, item.key);
     struct need need = {.number = (uint32_t)items_count(&loans->needs), .members = &loans->members};
     struct item known;
@@ -81,15 +84,17 @@ static bool needs_all(const struct need *need)
 
 /* ---- packing ---- */
 
-/* At least as many bytes as content_write gives. */
-static uint64_t size_of(const struct content *content)
+/* At least as many bytes as kv_record_write_piece gives. */
+static uint64_t size_of(const struct kv_record_value *value)
 {
-    return content->bytes.size + items_bytes(&content->row) + 2 * ARGUMENT_HEADER_SIZE * items_count(&content->row);
+    return value->bytes.size + items_bytes(&value->row) + RECORD_ITEM_HEAD_SIZE * items_count(&value->row);
 }
 
-static uint64_t count_of(const struct content *content)
+/* The old form passes only between groups with the same hash key. */
+static bool is_hashed(const struct kv_record *record)
 {
-    return content->bytes.size + items_count(&content->row);
+    return record->form == RECORD_FORM && record->encoding == ENCODING_INDEXED &&
+           (record->type == TYPE_HASH || record->type == TYPE_SET || record->type == TYPE_ZSET);
 }
 
 /* The host's step takes the parcels of many shards. Short values still go along, since each stash costs two steps. */
@@ -98,34 +103,49 @@ static bool goes_along(const struct kv *kv, const struct buffer *parcel, uint64_
     return size == 0 || parcel->size + size <= kv->command_max / (size <= kv->command_max / 1024 ? 2 : 16);
 }
 
-static bool plan_stash(struct loans *loans, struct kv *kv, const struct spot *spot, const struct content *content)
+/* The record is left without its string or items. */
+static bool plan_stash(struct loans *loans, struct kv *kv, const struct spot *spot, struct kv_record *record)
 {
-    struct stash_change change = {{spot->db, spot->key, {0}}, false, {content->bytes, items_copy(&content->row)}};
-    if (has_scratch(kv, content->bytes.size) && buffer_append(&loans->stashes, &change, sizeof change))
+    struct stash_change change = {.name = {spot->db, spot->key, {0}},
+                                  .is_hashed = is_hashed(record),
+                                  .value = {record->value.bytes, items_copy(&record->value.row)}};
+    record->value = (struct kv_record_value){0};
+    if (has_scratch(kv, change.value.bytes.size) && buffer_append(&loans->stashes, &change, sizeof change))
         return true;
-    items_clear(&change.content.row);
+    items_clear(&change.value.row);
     return false;
 }
 
 /* The value is that of the key, or a fresh one that stands for it. */
+static struct kv_record record_for(const struct loans *loans, const struct spot *spot, const struct kv_value *value)
+{
+    struct kv_record record = {.form = loan_form_of(loans->step),
+                            .type = (uint8_t)value->type,
+                            .encoding = (uint8_t)value->encoding,
+                            .deadline_ms = spot_deadline_ms(spot),
+                            .value.row = value->items};
+    if (value->type == TYPE_STRING && value->spot.entry != NULL)
+        record.value.bytes = entry_string(value->kv, value->spot.entry);
+    record.value_size = value->type == TYPE_STRING ? (uint32_t)record.value.bytes.size : RECORD_COUNT_SIZE;
+    record.count = record.value.bytes.size + items_count(&value->items);
+    return record;
+}
+
 static const char *pack(struct loans *loans, const struct spot *spot, const struct kv_value *value, unsigned marks,
                         struct buffer *parcel)
 {
     struct kv *kv = value->kv;
-    struct content content = {.row = value->items};
-    if (value->type == TYPE_STRING && value->spot.entry != NULL)
-        content.bytes = entry_value(value->spot.entry);
-    bool in_pieces = !goes_along(kv, parcel, size_of(&content));
-    size_t size = in_pieces ? 0 : (size_t)size_of(&content);
-    uint8_t head[LOAN_VALUE_HEAD_SIZE] = {LOAN_VALUE, (uint8_t)(marks | (in_pieces ? LOAN_IN_PIECES : 0)),
-                                          (uint8_t)value->type, (uint8_t)value->encoding};
-    store_u64(head + 4, (uint64_t)spot_deadline_ms(spot));
-    store_u64(head + 12, count_of(&content));
+    struct kv_record record = record_for(loans, spot, value);
+    bool in_pieces = !goes_along(kv, parcel, size_of(&record.value));
+    size_t size = in_pieces ? 0 : (size_t)size_of(&record.value);
+    const uint8_t words[] = {LOAN_VALUE, (uint8_t)(marks | (in_pieces ? LOAN_IN_PIECES : 0))};
     struct buffer bytes = {.heap = kv->heap};
-    bool whole = has_scratch(kv, size) && buffer_reserve(&bytes, sizeof head + size) &&
-                 buffer_append(&bytes, head, sizeof head) &&
-                 (in_pieces ? plan_stash(loans, kv, spot, &content)
-                            : content_write(&content, (uint8_t[LOAN_POSITION_SIZE]){0}, size, &bytes)) &&
+    bool whole = has_scratch(kv, size) &&
+                 buffer_reserve(&bytes, sizeof words + kv_record_head_size(record.form) + RECORD_COUNT_SIZE + size) &&
+                 buffer_append(&bytes, words, sizeof words) && (!in_pieces || plan_stash(loans, kv, spot, &record)) &&
+                 kv_record_write(&record, &bytes) &&
+                 (record.type == TYPE_STRING ||
+                  kv_record_write_piece(&record.value, record.form, &(struct kv_record_position){0}, record.count, size, &bytes)) &&
                  tx_parcel_add(parcel, (struct tx_parcelled){spot->db, spot->key, buffer_span(&bytes)});
     buffer_free(&bytes);
     return whole ? NULL : KV_ERROR_MEMORY;
@@ -206,48 +226,36 @@ const char *loans_lend(struct loans *loans, struct kv *kv, struct buffer *parcel
 
 /* ---- unpacking ---- */
 
-struct arrival {
-    struct kv_value value; /* fresh */
-    struct span bytes;     /* of a string */
-    int64_t deadline_ms;
-    bool is_excerpt, is_shared; /* the second: with a stash */
-};
-
-/* The caller frees the value in any case. */
-static const char *read_arrival(struct loans *loans, struct tx_parcelled item, struct arrival *out)
+/* The caller clears the row in any case. */
+static const char *read_value(struct loans *loans, struct kv *kv, struct tx_parcelled item, struct kv_record *out)
 {
-    struct kv *kv = out->value.kv;
-    struct content content = {item.value, {.pool = &kv->pool}};
-    const uint8_t *head = span_take(&content.bytes, LOAN_VALUE_HEAD_SIZE);
-    if (head == NULL || head[0] != LOAN_VALUE || head[2] >= TYPE_COUNT || head[3] >= ENCODING_COUNT)
+    struct span bytes = item.value;
+    bool in_pieces = loan_has_mark(item.value, LOAN_IN_PIECES);
+    if (loan_word_of(bytes) != LOAN_VALUE || span_take(&bytes, 2) == NULL ||
+        !kv_record_read(bytes, loan_form_of(loans->step), out))
         return TX_ERROR_MALFORMED;
-    bool in_pieces = loan_has_mark(item.value, LOAN_IN_PIECES), is_string = head[2] == TYPE_STRING;
+    struct kv_record_value *value = &out->value;
+    value->row.pool = &kv->pool;
     if (in_pieces) {
         const struct stash_change change = {.name = item, .is_incoming = true};
         if (!buffer_append(&loans->stashes, &change, sizeof change))
             return KV_ERROR_MEMORY;
-        content = stash_incoming(kv, loans->step->head.id, item);
-        content.row = items_copy(&content.row);
+        *value = stash_incoming(kv, loans->step->head.id, item);
+        value->row = items_copy(&value->row);
     }
-    bool has_room = has_scratch(kv, content.bytes.size);
-    if (has_room && !is_string && !in_pieces)
-        content.bytes = content_read_items(content.bytes, &content.row);
-    out->value.items = content.row;
-    out->value.type = (enum kv_type)head[2];
-    out->value.encoding = (enum kv_encoding)head[3];
-    out->bytes = content.bytes;
-    out->deadline_ms = (int64_t)load_u64(head + 4);
-    out->is_excerpt = loan_has_mark(item.value, LOAN_IS_EXCERPT);
-    out->is_shared = in_pieces;
-    bool is_sound = count_of(&content) == load_u64(head + 12) &&
-                    (is_string ? items_count(&content.row) == 0 : count_of(&content) > 0 && content.bytes.size == 0);
-    return !has_room ? KV_ERROR_MEMORY : is_sound ? NULL : TX_ERROR_MALFORMED;
+    if (!has_scratch(kv, value->bytes.size))
+        return KV_ERROR_MEMORY;
+    if (out->type != TYPE_STRING && !in_pieces)
+        value->bytes = loan_read_items(kv, value->bytes, out->form, is_hashed(out), &value->row);
+    return kv_record_is_whole(out) ? NULL : TX_ERROR_MALFORMED;
 }
 
 /* A key that has expired since it was lent stays away. One without needs was lent by its former owner. */
-static const char *take_back(const struct loans *loans, const struct spot *spot, const struct kv_value *changed)
+static const char *take_back(const struct loans *loans, struct kv *kv, const struct spot *spot, const struct kv_record *excerpt)
 {
-    struct kv *kv = changed->kv;
+    struct kv_value changed = kv_value_fresh(kv, (enum kv_type)excerpt->type);
+    changed.items = excerpt->value.row;
+    changed.encoding = (enum kv_encoding)excerpt->encoding;
     const struct item_key name = name_of(spot->db, spot->key);
     struct item item;
     if (!items_search(&loans->needs, &name, &(uint64_t){0}, &item))
@@ -255,30 +263,31 @@ static const char *take_back(const struct loans *loans, const struct spot *spot,
     const struct need need = need_in(item);
     if (spot->entry == NULL)
         return NULL;
-    if (spot->entry->type != changed->type)
+    if (spot->entry->type != changed.type)
         return TX_ERROR_MALFORMED;
-    if (!has_scratch(kv, items_bytes(&changed->items)))
+    if (!has_scratch(kv, items_bytes(&changed.items)))
         return KV_ERROR_MEMORY;
-    struct kv_value whole = kv_value_at(kv, spot, changed->type);
-    bool fits = loan_excerpt_apply(&whole, &need, changed);
+    struct kv_value whole = kv_value_at(kv, spot, changed.type);
+    bool fits = loan_excerpt_apply(&whole, &need, &changed);
     kv_value_done(&whole, NULL);
     return fits ? NULL : TX_ERROR_MALFORMED;
 }
 
 /* An excerpt that has expired here is none: what the commands make of its key replaces the value. */
-static const char *put(struct loans *loans, struct kv_call *call, struct spot *spot, const struct arrival *arrival)
+static const char *put(struct loans *loans, struct kv_call *call, struct spot *spot, struct span lent,
+                       const struct kv_record *record)
 {
-    const struct kv_value *value = &arrival->value;
     struct meter_step *meter = tx_step_meter(call->kv);
-    if (arrival->deadline_ms <= call->kv->now_ms)
+    if (record->deadline_ms <= call->kv->now_ms)
         return kv_store_drop(call->kv, spot);
-    if (value->type == TYPE_STRING)
-        return kv_store_put(call, spot, arrival->bytes, arrival->deadline_ms);
-    kv_store_give_row(call->kv, spot, items_copy(&value->items), value->type, value->encoding, arrival->deadline_ms);
-    if (arrival->is_shared && meter != NULL)
-        meter->rows += items_bytes(&value->items);
+    if (record->type == TYPE_STRING)
+        return kv_store_put(call, spot, record->value.bytes, record->deadline_ms);
+    kv_store_give_row(call->kv, spot, items_copy(&record->value.row), (enum kv_type)record->type,
+                      (enum kv_encoding)record->encoding, record->deadline_ms);
+    if (loan_has_mark(lent, LOAN_IN_PIECES) && meter != NULL) /* it shares the row with a stash */
+        meter->rows += items_bytes(&record->value.row);
     const struct item_key name = name_of(spot->db, spot->key);
-    if (arrival->is_excerpt)
+    if (loan_has_mark(lent, LOAN_IS_EXCERPT))
         add_once(&loans->excerpts, &name);
     return NULL;
 }
@@ -288,13 +297,13 @@ const char *loans_unpack(struct loans *loans, struct kv_call *call, struct tx_pa
     struct spot spot = workspace_find_bare(call->kv, item.db, item.key);
     if (item.value.size == 0)
         return kv_store_drop(call->kv, &spot);
-    struct arrival arrival = {.value = kv_value_fresh(call->kv, TYPE_STRING)};
-    const char *error = read_arrival(loans, item, &arrival);
-    if (error == NULL && arrival.is_excerpt && (loans->step->head.flags & TX_HOST) == 0)
-        error = take_back(loans, &spot, &arrival.value);
+    struct kv_record record = {0};
+    const char *error = read_value(loans, call->kv, item, &record);
+    if (error == NULL && loan_has_mark(item.value, LOAN_IS_EXCERPT) && (loans->step->head.flags & TX_HOST) == 0)
+        error = take_back(loans, call->kv, &spot, &record);
     else if (error == NULL)
-        error = put(loans, call, &spot, &arrival);
-    kv_value_free(&arrival.value);
+        error = put(loans, call, &spot, item.value, &record);
+    items_clear(&record.value.row);
     return error;
 }
 
@@ -368,16 +377,16 @@ void loans_keep(struct loans *loans, struct kv *kv, struct tx_part *part)
     for (size_t i = 0; i < count; i++) {
         if (!changes[i].is_incoming)
             continue;
-        const struct content content = stash_incoming(kv, part->id, changes[i].name);
-        shareable = beyond(shareable, items_bytes(&content.row));
+        const struct kv_record_value value = stash_incoming(kv, part->id, changes[i].name);
+        shareable = beyond(shareable, items_bytes(&value.row));
         stash_drop_incoming(kv, part, changes[i].name);
     }
     for (size_t i = 0; i < count; i++) {
         if (changes[i].is_incoming)
             continue;
-        uint64_t shared = smaller(shareable, items_bytes(&changes[i].content.row));
+        uint64_t shared = smaller(shareable, items_bytes(&changes[i].value.row));
         shareable -= shared;
-        stash_put_outgoing(kv, part, changes[i].name, changes[i].content, shared);
+        stash_put_outgoing(kv, part, changes[i].name, changes[i].value, changes[i].is_hashed, shared);
     }
     loans->stashes.size = 0;
 }
@@ -388,7 +397,7 @@ void loans_free(struct loans *loans)
     struct stash_change *changes = changes_of(loans, &count);
     for (size_t i = 0; i < count; i++)
         if (!changes[i].is_incoming)
-            items_clear(&changes[i].content.row);
+            items_clear(&changes[i].value.row);
     buffer_free(&loans->stashes);
     items_clear(&loans->needs);
     items_clear(&loans->members);

@@ -6,7 +6,10 @@
  *   - for a key that is only overwritten, an empty string;
  *   - for a list or sorted set that is popped or pushed, or a set of which single members move, an *excerpt*. It has
  *     one more item, which no command takes, so the host finds a key empty exactly if the real one is;
- *   - else the value as it is stored, so that nothing of it is lost. All shards have the same hash key.
+ *   - else the value as it is stored, so that nothing of it is lost.
+ *
+ * An indexed hash, set or sorted set is ordered by the hash key of its group, and an old group with a prefix has a key
+ * of its own. So the receiver gives each item its place as it arrives.
  *
  * The key stays locked. If the host changes an excerpt, the owner gets it back with the same needs, and makes the same
  * change in the real value. A value that is too large for a step is put into a *stash* of the transaction, from which
@@ -21,6 +24,7 @@
 #ifndef LOCKSTEP_SERVICE_KV_TX_LOAN_H
 #define LOCKSTEP_SERVICE_KV_TX_LOAN_H
 
+#include "service/kv/record/kv_record.h"
 #include "service/kv/tx/tx_internal.h"
 #include "service/kv/tx/tx_loan_words.h"
 
@@ -68,23 +72,20 @@ bool loan_excerpt_apply(struct kv_value *whole, const struct need *need, const s
 
 /* --- tx_loan_stash.c --- */
 
-/* A string or a row. */
-struct content {
-    struct span bytes;
-    struct items row;
-};
+static inline enum kv_record_form loan_form_of(const struct tx_step *step)
+{
+    return (step->head.flags & TX_RECORDS) != 0 ? RECORD_FORM : RECORD_FORM_OF_OLD_LOAN;
+}
 
-/* Appends at most `size` bytes from that position on, and moves it. True: that was all. The buffer has the room. */
-bool content_write(const struct content *content, uint8_t position[LOAN_POSITION_SIZE], size_t size,
-                   struct buffer *out);
-/* Appends the items with which the bytes begin, and returns the rest. */
-struct span content_read_items(struct span bytes, struct items *row);
+/* Like kv_record_read_items, but the items of a hashed row are put into this group's order. */
+struct span loan_read_items(const struct kv *kv, struct span bytes, enum kv_record_form form, bool is_hashed,
+                            struct items *row);
 
 /* Takes over the row. There is room for a copy of the string. */
-void stash_put_outgoing(struct kv *kv, struct tx_part *part, struct tx_parcelled name, struct content content,
-                        uint64_t shared_bytes);
+void stash_put_outgoing(struct kv *kv, struct tx_part *part, struct tx_parcelled name, struct kv_record_value value,
+                        bool is_hashed, uint64_t shared_bytes);
 /* What pieces have brought. It is valid until the stash is dropped. */
-struct content stash_incoming(struct kv *kv, struct tx_id id, struct tx_parcelled name);
+struct kv_record_value stash_incoming(struct kv *kv, struct tx_id id, struct tx_parcelled name);
 void stash_drop_incoming(struct kv *kv, struct tx_part *part, struct tx_parcelled name);
 void stashes_end(struct kv *kv, struct tx_id id);
 

@@ -1,7 +1,8 @@
 /* Stashes, and the steps that carry a value from one to another in pieces (tx_loan.h).
  *
- * A stash has no deadline, and its row counts as a list, so no field of it expires. A piece may end inside an item. The
- * receiver therefore appends each piece to a string, and moves the items that are complete from there to a row. */
+ * A stash has no deadline, and its row counts as a list, so no field of it expires. An outgoing one has
+ * ENCODING_INDEXED if the row is hashed. A piece may end inside an item. The receiver therefore appends each piece to a
+ * string, and moves the items that are complete from there to a row. */
 #include "base/compare.h"
 #include "base/panic.h"
 #include "service/kv/call/kv_answer.h"
@@ -13,56 +14,20 @@ static const char STASHES[] = "tx stashes";
 enum stash_kind { OUTGOING = 1 << 4, INCOMING_ROW = 2 << 4, INCOMING_BYTES = 3 << 4 };
 enum { PIECE_BYTES_MAX = 1 << 20 };
 
-/* ---- contents ---- */
-
-struct writing {
-    struct buffer *out;
-    uint64_t skipped, room; /* bytes that are still to be passed over, and to be written */
-};
-
-/* False: they have not all had room. */
-static bool write_bytes(struct writing *writing, struct span bytes)
+/* An item that comes twice is left out, so the row falls short of its count. */
+struct span loan_read_items(const struct kv *kv, struct span bytes, enum kv_record_form form, bool is_hashed,
+                            struct items *row)
 {
-    uint64_t skipped = smaller(writing->skipped, bytes.size), size = smaller(bytes.size - skipped, writing->room);
-    if (size > 0)
-        invariant(buffer_append(writing->out, bytes.data + skipped, size), "TX-LOAN room for a piece was seen to");
-    writing->skipped -= skipped;
-    writing->room -= size;
-    return skipped + size == bytes.size;
-}
-
-static bool write_argument(struct writing *writing, struct span bytes)
-{
-    uint8_t size[ARGUMENT_HEADER_SIZE];
-    store_u32(size, (uint32_t)bytes.size);
-    return write_bytes(writing, span_of(size, sizeof size)) && write_bytes(writing, bytes);
-}
-
-bool content_write(const struct content *content, uint8_t position[LOAN_POSITION_SIZE], size_t size, struct buffer *out)
-{
-    uint64_t rank = smaller(load_u64(position), items_count(&content->row)), offset = load_u64(position + 8);
-    struct writing writing = {out, offset, size};
-    size_t begin = out->size;
-    bool is_all = write_bytes(&writing, content->bytes);
-    struct items_cursor cursor = items_from(&content->row, rank);
-    for (struct item item; is_all && items_next(&cursor, &item);) {
-        is_all = write_argument(&writing, item.key) && write_argument(&writing, item.value);
-        if (is_all) {
-            rank++;
-            offset = 0;
-            begin = out->size;
-        }
+    if (!is_hashed)
+        return kv_record_read_items(bytes, form, row);
+    for (struct item item; kv_record_next_item(&bytes, form, &item);) {
+        bool is_named = item.key.size >= NAMED_HEAD_SIZE && item.key.data[0] == SECTION_NAMED;
+        const struct item_key key = is_named ? kv_named_key(kv, kv_key_name(item.key, NAMED_HEAD_SIZE))
+                                             : (struct item_key){.tail = item.key};
+        uint64_t rank;
+        if (!items_search(row, &key, &rank, NULL))
+            items_insert(row, rank, &key, item.value);
     }
-    store_u64(position, rank);
-    store_u64(position + 8, offset + out->size - begin);
-    return is_all;
-}
-
-struct span content_read_items(struct span bytes, struct items *row)
-{
-    struct span rest = bytes;
-    for (struct item item; argument_next(&rest, &item.key) && argument_next(&rest, &item.value); bytes = rest)
-        items_insert(row, items_count(row), &(struct item_key){.tail = item.key}, item.value);
     return bytes;
 }
 
@@ -109,38 +74,34 @@ static uint64_t drop(struct kv *kv, struct tx_id id, uint32_t place, struct span
     return shared_bytes;
 }
 
-static struct content content_of(struct kv *kv, struct tx_id id, uint32_t place, struct span key)
+/* Its value is empty if there is no such stash. */
+static struct kv_record stashed(struct kv *kv, struct tx_id id, uint32_t place, struct span key)
 {
     struct stash stash = stash_open(kv, id, place, key);
-    const struct entry *entry = stash.spot.entry;
-    struct content content = {.row.pool = &kv->pool};
     buffer_free(&stash.name);
-    if (entry != NULL && entry->type == TYPE_STRING)
-        content.bytes = entry_value(entry);
-    else if (entry != NULL)
-        content.row = entry_items(kv, entry);
-    return content;
+    return stash.spot.entry != NULL ? kv_record_of(kv, stash.spot.entry, RECORD_FORM)
+                                    : (struct kv_record){.value.row.pool = &kv->pool};
 }
 
-void stash_put_outgoing(struct kv *kv, struct tx_part *part, struct tx_parcelled name, struct content content,
-                        uint64_t shared_bytes)
+void stash_put_outgoing(struct kv *kv, struct tx_part *part, struct tx_parcelled name, struct kv_record_value value,
+                        bool is_hashed, uint64_t shared_bytes)
 {
     struct kv_call call = kv_call_own(kv, KV_OWN);
     part->shared_bytes -= drop(kv, part->id, OUTGOING | name.db, name.key);
     struct stash stash = stash_open(kv, part->id, OUTGOING | name.db, name.key);
-    if (items_count(&content.row) > 0)
-        kv_store_give_row(kv, &stash.spot, content.row, TYPE_LIST, ENCODING_PACKED, KV_NEVER);
+    if (items_count(&value.row) > 0)
+        kv_store_give_row(kv, &stash.spot, value.row, TYPE_LIST, is_hashed ? ENCODING_INDEXED : ENCODING_PACKED, KV_NEVER);
     else
-        invariant(kv_store_put(&call, &stash.spot, content.bytes, KV_NEVER) == NULL,
+        invariant(kv_store_put(&call, &stash.spot, value.bytes, KV_NEVER) == NULL,
                   "KV-TX the heap has the room that the limit of the data leaves");
     part->shared_bytes += shared_bytes;
     stash_close(kv, &stash, shared_bytes);
 }
 
-struct content stash_incoming(struct kv *kv, struct tx_id id, struct tx_parcelled name)
+struct kv_record_value stash_incoming(struct kv *kv, struct tx_id id, struct tx_parcelled name)
 {
-    return (struct content){content_of(kv, id, INCOMING_BYTES | name.db, name.key).bytes,
-                            content_of(kv, id, INCOMING_ROW | name.db, name.key).row};
+    return (struct kv_record_value){stashed(kv, id, INCOMING_BYTES | name.db, name.key).value.bytes,
+                                 stashed(kv, id, INCOMING_ROW | name.db, name.key).value.row};
 }
 
 void stash_drop_incoming(struct kv *kv, struct tx_part *part, struct tx_parcelled name)
@@ -161,24 +122,26 @@ void stashes_end(struct kv *kv, struct tx_id id)
 /* ---- pieces ---- */
 
 /* False: the answer is an error, or does not fit. */
-static bool fetch(struct kv_call *call, struct tx_part *part, struct tx_parcelled item)
+static bool fetch(struct kv_call *call, enum kv_record_form form, struct tx_part *part, struct tx_parcelled item)
 {
     struct kv *kv = call->kv;
-    const struct content content = content_of(kv, part->id, OUTGOING | item.db, item.key);
-    bool is_row = items_count(&content.row) > 0;
+    const struct kv_record stash = stashed(kv, part->id, OUTGOING | item.db, item.key);
     size_t size = (size_t)smaller(PIECE_BYTES_MAX, kv->command_max / 4);
-    uint8_t position[LOAN_POSITION_SIZE];
-    if (item.value.size != 1 + sizeof position || (!is_row && content.bytes.size == 0))
+    if (item.value.size != 1 + LOAN_POSITION_SIZE || stash.count == 0)
         return !kv_call_failed(call, TX_ERROR_MALFORMED);
     struct buffer piece = {.heap = kv->heap}, parcel = {.heap = kv->heap};
     bool whole = buffer_reserve(&piece, LOAN_PIECE_HEAD_SIZE + size), is_last = false;
     if (whole) {
-        memcpy(position, item.value.data + 1, sizeof position);
+        struct kv_record_position at = {load_u64(item.value.data + 1), load_u64(item.value.data + 9)};
+        bool is_row = stash.type != TYPE_STRING, is_hashed = is_row && stash.encoding == ENCODING_INDEXED;
+        bool is_first = form == RECORD_FORM && at.rank == 0 && at.offset == 0;
         piece.size = LOAN_PIECE_HEAD_SIZE;
-        is_last = content_write(&content, position, size, &piece);
+        is_last = kv_record_write_piece(&stash.value, form, &at, stash.count, size, &piece);
         piece.data[0] = LOAN_PIECE;
-        piece.data[1] = (uint8_t)((is_row ? LOAN_IS_OF_ROW : 0) | (is_last ? LOAN_IS_LAST : 0));
-        memcpy(piece.data + 2, position, sizeof position);
+        piece.data[1] = (uint8_t)((is_row ? LOAN_IS_OF_ROW : 0) | (is_hashed ? LOAN_IS_HASHED : 0) |
+                                  (is_first ? LOAN_IS_FIRST : 0) | (is_last ? LOAN_IS_LAST : 0));
+        store_u64(piece.data + 2, at.rank);
+        store_u64(piece.data + 10, at.offset);
         whole = tx_parcel_add(&parcel, (struct tx_parcelled){item.db, item.key, buffer_span(&piece)});
     }
     kv_call_array(call, 1);
@@ -192,12 +155,12 @@ static bool fetch(struct kv_call *call, struct tx_part *part, struct tx_parcelle
     return true;
 }
 
-static void take_items(struct kv *kv, struct tx_id id, struct tx_parcelled item, struct spot *bytes)
+static void take_items(struct kv *kv, enum kv_record_form form, struct tx_id id, struct tx_parcelled item, struct spot *bytes)
 {
     struct kv_call call = kv_call_own(kv, KV_OWN);
     struct stash stash = stash_open(kv, id, INCOMING_ROW | item.db, item.key);
     struct kv_value row = kv_value_at(kv, &stash.spot, TYPE_LIST);
-    struct span rest = content_read_items(entry_value(bytes->entry), kv_value_edit(&row));
+    struct span rest = loan_read_items(kv, entry_string(kv, bytes->entry), form, loan_has_mark(item.value, LOAN_IS_HASHED), kv_value_edit(&row));
     kv_value_done(&row, NULL);
     stash_close(kv, &stash, 0);
     /* If any item was complete, the rest is the end of this piece. */
@@ -206,7 +169,7 @@ static void take_items(struct kv *kv, struct tx_id id, struct tx_parcelled item,
                   "KV-TX the heap has the room that the limit of the data leaves");
 }
 
-static const char *append(struct kv *kv, struct tx_id id, struct tx_parcelled item, struct spot *bytes)
+static const char *append(struct kv *kv, enum kv_record_form form, struct tx_id id, struct tx_parcelled item, struct spot *bytes)
 {
     struct kv_call call = kv_call_own(kv, KV_OWN);
     struct span piece = kv_key_name(item.value, LOAN_PIECE_HEAD_SIZE);
@@ -216,19 +179,21 @@ static const char *append(struct kv *kv, struct tx_id id, struct tx_parcelled it
     const char *error = kv_store_patch(&call, bytes, after, before, piece.size);
     if (error != NULL)
         return error;
-    memcpy(entry_value_bytes(bytes->entry) + before, piece.data, piece.size);
+    memcpy(entry_string_bytes(kv, bytes->entry) + before, piece.data, piece.size);
     if (loan_has_mark(item.value, LOAN_IS_OF_ROW))
-        take_items(kv, id, item, bytes);
+        take_items(kv, form, id, item, bytes);
     return NULL;
 }
 
 /* False: the answer is an error. */
-static bool store(struct kv_call *call, const struct tx_part *part, struct tx_parcelled item)
+static bool store(struct kv_call *call, enum kv_record_form form, struct tx_part *part, struct tx_parcelled item)
 {
     if (item.value.size < LOAN_PIECE_HEAD_SIZE)
         return !kv_call_failed(call, TX_ERROR_MALFORMED);
+    if (loan_has_mark(item.value, LOAN_IS_FIRST))
+        stash_drop_incoming(call->kv, part, item);
     struct stash stash = stash_open(call->kv, part->id, INCOMING_BYTES | item.db, item.key);
-    if (kv_call_failed(call, append(call->kv, part->id, item, &stash.spot))) {
+    if (kv_call_failed(call, append(call->kv, form, part->id, item, &stash.spot))) {
         buffer_free(&stash.name);
         return false;
     }
@@ -256,5 +221,6 @@ bool stash_suits(const struct tx_step *step)
 bool stash_run(struct kv_call *call, const struct tx_step *step, struct tx_part *part)
 {
     const struct tx_parcelled item = first_item(step);
-    return loan_word_of(item.value) == LOAN_FETCH ? fetch(call, part, item) : store(call, part, item);
+    enum kv_record_form form = loan_form_of(step);
+    return loan_word_of(item.value) == LOAN_FETCH ? fetch(call, form, part, item) : store(call, form, part, item);
 }
