@@ -101,7 +101,7 @@ static void test_below_the_level_all_is_as_in_the_first_release(void **state)
     expect(t, "LPUSH list a", "-ERR unknown command of the key-value service|");
     expect(t, "SET a 1", "+OK|");
     kv_test_checkpoint(t, &bytes, 100);
-    assert_int_equal(bytes.size, CHECKPOINT_HEADER_SIZE + CHECKPOINT_STRING_SIZE + 2);
+    assert_int_equal(bytes.size, CHECKPOINT_HEADER_SIZE + 24 + 2);
     assert_true(kv_test_restore(t, buffer_span(&bytes), 1));
     t->level = LEVEL_TYPES;
     expect(t, "MOVE a 3", ":1|");

@@ -69,7 +69,7 @@ static void write_payload(struct rdb_writer *writer, const struct kv_value *valu
     rdb_write_unsigned(writer, tag, 1);
     switch (value->type) {
     case TYPE_STRING:
-        rdb_write_string(writer, entry_value(value->spot.entry));
+        rdb_write_string(writer, entry_string(value->kv, value->spot.entry));
         break;
     case TYPE_LIST:
         write_list(writer, value);

@@ -19,6 +19,7 @@
  *
  * Old versions stay until the checkpoint ends, at worst as much as the data. A member that has no memory for them gives
  * its checkpoint up (kv_make_room), and its node begins another later. */
+#include "base/compare.h"
 #include "base/heap_growth.h"
 #include "base/panic.h"
 #include "service/kv/store/kv_base_rows.h"
@@ -27,7 +28,7 @@
 #include "service/kv/transfer/transfer_outflow.h"
 
 enum { WALK_ENTRIES_MAX = 1024, WALK_RANGES_MAX = 256, WALK_BLOCKS_MAX = 1024 }; /* looked at in one call */
-enum { STRING_PIECE_BYTES = 64 << 10 };
+enum { STRING_PIECE_BYTES = 64 << 10, PIECE_BYTES_MIN = 256 };
 enum { EARLY_ENTRY_BYTES_MAX = 8 << 10, EARLY_BYTES_MAX = 512 << 10 }; /* of one, and of all between two pieces */
 
 static void give_up(struct kv *kv);
@@ -154,7 +155,7 @@ static bool write_header(struct kv_checkpoint *checkpoint, struct buffer *out)
                       : checkpoint->typed      ? CHECKPOINT_FORMAT_TYPES
                                                : CHECKPOINT_FORMAT_STRINGS;
     store_u32(at + 4, format | (checkpoint->gone.size > 0 ? CHECKPOINT_HAS_GONE : 0));
-    checkpoint->string = buffer_span(&checkpoint->gone);
+    checkpoint->value.bytes = buffer_span(&checkpoint->gone);
     store_u64(at + 8, checkpoint->index);
     store_u64(at + 16, (uint64_t)checkpoint->now_ns);
     store_u64(at + 24, checkpoint->typed ? checkpoint->part_count : checkpoint->parts[0].count);
@@ -177,8 +178,8 @@ static bool write_database(const struct kv_checkpoint *checkpoint, struct buffer
 static void begin_row(struct kv *kv, struct database *database, struct span key, const struct items *row)
 {
     struct kv_checkpoint *checkpoint = &kv->checkpoint;
-    checkpoint->row = items_copy(row);
-    checkpoint->rank = checkpoint->block_end = checkpoint->labels_end = 0;
+    checkpoint->value.row = items_copy(row);
+    checkpoint->block_end = checkpoint->labels_end = 0;
     checkpoint->in_base = (struct base_row){0};
     if (database->changes.pages == NULL || !items_is_tree(row))
         return;
@@ -191,31 +192,20 @@ static void begin_row(struct kv *kv, struct database *database, struct span key,
 static bool write_entry(struct kv *kv, struct database *database, const struct entry *entry, struct buffer *out)
 {
     struct kv_checkpoint *checkpoint = &kv->checkpoint;
-    size_t head = checkpoint->typed ? CHECKPOINT_ENTRY_SIZE : CHECKPOINT_STRING_SIZE;
-    bool in_pieces = entry_value_size(entry) > STRING_PIECE_BYTES;
-    size_t content = (size_t)entry->key_size + (in_pieces ? 0 : entry_value_size(entry));
-    uint8_t *at = buffer_grow(out, checkpoint->is_increment + head + content);
-    if (at == NULL)
+    struct kv_record record = kv_record_of(kv, entry, checkpoint->typed ? RECORD_FORM : RECORD_FORM_OF_STRINGS);
+    const struct span string = record.value.bytes;
+    const size_t begin = out->size;
+    record.use = use_at_beginning(database, entry);
+    if (string.size > STRING_PIECE_BYTES)
+        record.value.bytes.size = 0;
+    if ((checkpoint->is_increment && !buffer_append(out, &(uint8_t){CHANGES_ENTRY}, 1)) || !kv_record_write(&record, out)) {
+        out->size = begin;
         return false;
-    if (checkpoint->is_increment)
-        *at++ = CHANGES_ENTRY;
-    store_u32(at, entry->key_size);
-    store_u32(at + 4, entry_value_size(entry));
-    store_u64(at + 8, entry->version);
-    store_u64(at + 16, (uint64_t)entry_deadline_ms(entry));
-    if (checkpoint->typed) {
-        store_u32(at + 24, use_at_beginning(database, entry));
-        at[28] = entry->type;
-        at[29] = entry->encoding;
     }
-    memcpy(at + head, entry_key(entry).data, content);
-    if (in_pieces)
-        checkpoint->string = entry_value(entry);
-    if (entry->type != TYPE_STRING) {
-        struct items row = entry_items(kv, entry);
-        store_u64(at + head + entry->key_size, items_count(&row));
-        begin_row(kv, database, entry_key(entry), &row);
-    }
+    if (string.size > STRING_PIECE_BYTES)
+        checkpoint->value.bytes = string;
+    if (entry->type != TYPE_STRING)
+        begin_row(kv, database, record.key, &record.value.row);
     return true;
 }
 
@@ -228,7 +218,8 @@ bool kv_checkpoint_write_early(struct kv *kv, const struct spot *spot)
     if (!checkpoint->is_base || database != checkpoint->parts[checkpoint->part].database ||
         spot->hash == database->position || spot->block->type != TYPE_STRING)
         return false;
-    size_t size = CHECKPOINT_ENTRY_SIZE + spot->key.size + entry_value_size(spot->block), all = early->size + size;
+    size_t size = kv_record_head_size(RECORD_FORM) + spot->key.size + entry_value_size(spot->block);
+    size_t all = early->size + size;
     bool fits = all <= early->capacity || (all <= EARLY_BYTES_MAX && heap_has_room(kv->heap, 4 * all));
     return size <= EARLY_ENTRY_BYTES_MAX && fits && write_entry(kv, database, spot->block, early);
 }
@@ -241,38 +232,6 @@ static bool write_early_entries(struct kv_checkpoint *checkpoint, struct buffer 
     return true;
 }
 
-static bool write_string(struct span *rest, struct buffer *out, size_t size_max)
-{
-    while (rest->size > 0) {
-        size_t size = rest->size < STRING_PIECE_BYTES ? rest->size : STRING_PIECE_BYTES;
-        if (!buffer_append(out, rest->data, size))
-            return false;
-        *rest = span_of(rest->data + size, rest->size - size);
-        if (out->size >= size_max)
-            return false;
-    }
-    return true;
-}
-
-/* Up to the end of the block. */
-static bool write_items(struct kv_checkpoint *checkpoint, struct buffer *out, size_t size_max)
-{
-    struct items_cursor cursor = items_from(&checkpoint->row, checkpoint->rank);
-    for (struct item item; checkpoint->rank < checkpoint->block_end && items_next(&cursor, &item);) {
-        uint8_t *at = buffer_grow(out, CHECKPOINT_ITEM_SIZE + item.key.size + item.value.size);
-        if (at == NULL)
-            return false;
-        store_u32(at, (uint32_t)item.key.size);
-        store_u32(at + 4, (uint32_t)item.value.size);
-        memcpy(at + CHECKPOINT_ITEM_SIZE, item.key.data, item.key.size);
-        memcpy(at + CHECKPOINT_ITEM_SIZE + item.key.size, item.value.data, item.value.size);
-        checkpoint->rank++;
-        if (out->size >= size_max)
-            return false;
-    }
-    return true;
-}
-
 /* Refers to the base for the next block, which it has, and for those that follow it there too. */
 static bool write_run(struct kv *kv, struct items_block block, struct buffer *out)
 {
@@ -280,18 +239,18 @@ static bool write_run(struct kv *kv, struct items_block block, struct buffer *ou
     uint8_t *at = buffer_grow(out, CHECKPOINT_RUN_SIZE);
     if (at == NULL)
         return false;
-    while (--checkpoint->blocks_left > 0 && checkpoint->rank + block.count < items_count(&checkpoint->row)) {
-        struct items_block next = items_block_at(&checkpoint->row, checkpoint->rank + block.count);
+    while (--checkpoint->blocks_left > 0 && checkpoint->at.rank + block.count < items_count(&checkpoint->value.row)) {
+        struct items_block next = items_block_at(&checkpoint->value.row, checkpoint->at.rank + block.count);
         if (next.label != block.label + block.count || !base_row_has(checkpoint->in_base, next))
             break;
         block.count += next.count;
     }
     store_u32(at, CHECKPOINT_RUN);
     store_u32(at + 4, (uint32_t)block.count);
-    store_u64(at + 8, rule_is_off(kv->spec, SAFEGUARD_RUNS_LABELLED) ? checkpoint->rank
+    store_u64(at + 8, rule_is_off(kv->spec, SAFEGUARD_RUNS_LABELLED) ? checkpoint->at.rank
                                                                      : block.label - checkpoint->in_base.first);
-    checkpoint->rank += block.count;
-    checkpoint->block_end = checkpoint->rank;
+    checkpoint->at.rank += block.count;
+    checkpoint->block_end = checkpoint->at.rank;
     checkpoint->labels_end = block.label + block.count;
     return true;
 }
@@ -301,29 +260,41 @@ static bool begin_block(struct kv *kv, struct buffer *out)
 {
     struct kv_checkpoint *checkpoint = &kv->checkpoint;
     if (checkpoint->in_base.count == 0) {
-        checkpoint->block_end = items_count(&checkpoint->row);
+        checkpoint->block_end = items_count(&checkpoint->value.row);
         return true;
     }
-    struct items_block block = items_block_at(&checkpoint->row, checkpoint->rank);
+    struct items_block block = items_block_at(&checkpoint->value.row, checkpoint->at.rank);
     if (checkpoint->is_base)
-        items_label(&checkpoint->row, checkpoint->rank, checkpoint->in_base.first + checkpoint->rank);
+        items_label(&checkpoint->value.row, checkpoint->at.rank, checkpoint->in_base.first + checkpoint->at.rank);
     else if (base_row_has(checkpoint->in_base, block) && block.label >= checkpoint->labels_end)
         return checkpoint->blocks_left > 0 && write_run(kv, block, out);
-    checkpoint->block_end = checkpoint->rank + block.count;
+    checkpoint->block_end = checkpoint->at.rank + block.count;
     return true;
 }
 
+/* Of the string, or up to the end of the block. */
+static bool write_piece(struct kv_checkpoint *checkpoint, struct buffer *out, size_t size_max)
+{
+    size_t size = (size_t)larger(beyond(size_max, out->size), PIECE_BYTES_MIN);
+    return kv_record_write_piece(&checkpoint->value, RECORD_FORM, &checkpoint->at, checkpoint->block_end, size, out) &&
+           out->size < size_max;
+}
+
 /* What is left of the last entry's items, or of its string. */
-static bool write_row(struct kv *kv, struct buffer *out, size_t size_max)
+static bool write_value(struct kv *kv, struct buffer *out, size_t size_max)
 {
     struct kv_checkpoint *checkpoint = &kv->checkpoint;
-    if (checkpoint->row.root == NULL)
-        return write_string(&checkpoint->string, out, size_max);
-    while (checkpoint->rank < items_count(&checkpoint->row))
-        if ((checkpoint->rank == checkpoint->block_end && !begin_block(kv, out)) ||
-            !write_items(checkpoint, out, size_max))
+    if (checkpoint->value.row.root == NULL && checkpoint->value.bytes.size == 0)
+        return true;
+    if (checkpoint->at.offset < checkpoint->value.bytes.size && !write_piece(checkpoint, out, size_max))
+        return false;
+    while (checkpoint->at.rank < items_count(&checkpoint->value.row))
+        if ((checkpoint->at.rank == checkpoint->block_end && !begin_block(kv, out)) ||
+            !write_piece(checkpoint, out, size_max))
             return false;
-    items_clear(&checkpoint->row);
+    items_clear(&checkpoint->value.row);
+    checkpoint->value.bytes.size = 0;
+    checkpoint->at = (struct kv_record_position){0};
     return true;
 }
 
@@ -388,7 +359,7 @@ static bool walk(struct kv *kv, struct database *database, uint64_t last_hash, s
             if (!write_entry(kv, database, source->entry, out))
                 return false;
             checkpoint->tied++;
-            if (!write_row(kv, out, size_max))
+            if (!write_value(kv, out, size_max))
                 return false;
         }
         source_next(source);
@@ -463,13 +434,13 @@ bool kv_checkpoint_next(void *self, struct buffer *out, size_t bytes)
     checkpoint->blocks_left = WALK_BLOCKS_MAX;
     size_t size_max = out->size + bytes;
     if (checkpoint->begun && checkpoint->gone.size > 0) {
-        if (!write_string(&checkpoint->string, out, size_max))
+        if (!write_value(kv, out, size_max))
             return true;
         buffer_free(&checkpoint->gone);
     }
     while (checkpoint->begun && checkpoint->part < checkpoint->part_count) {
         checkpoint->database_begun = checkpoint->database_begun || write_database(checkpoint, out);
-        if (!checkpoint->database_begun || !write_row(kv, out, size_max) || !write_early_entries(checkpoint, out) ||
+        if (!checkpoint->database_begun || !write_value(kv, out, size_max) || !write_early_entries(checkpoint, out) ||
             !write_entries(kv, checkpoint->parts[checkpoint->part].database, out, size_max))
             break;
         part_end(kv);
@@ -481,7 +452,7 @@ static void release_parts(struct kv *kv)
 {
     while (kv->checkpoint.part < kv->checkpoint.part_count)
         part_end(kv);
-    items_clear(&kv->checkpoint.row);
+    items_clear(&kv->checkpoint.value.row);
     if (kv->checkpoint.running)
         buffer_free(&kv->checkpoint.gone);
 }

@@ -2,9 +2,8 @@
 #ifndef LOCKSTEP_SERVICE_KV_CHECKPOINT_H
 #define LOCKSTEP_SERVICE_KV_CHECKPOINT_H
 
+#include "service/kv/record/kv_record.h"
 #include "service/kv/store/kv_store_state.h"
-
-struct kv;
 
 /* A checkpoint that is being written (kv_checkpoint.c). */
 struct kv_checkpoint {
@@ -21,14 +20,13 @@ struct kv_checkpoint {
     } parts[KV_ALL_DATABASES];
     uint32_t part, part_count;
     uint32_t tied;    /* entries written whose hash is the position */
-    struct items row; /* of the last entry, while it is being written */
-    uint64_t rank;
+    struct kv_record_value value; /* of the last entry, while it is being written. A string's block stays until then */
+    struct kv_record_position at;
     struct base_row in_base; /* of that row; no items: it is written whole, and gets no labels */
     uint64_t block_end;      /* the rank behind the block that is being written */
     uint64_t labels_end;     /* behind the last run */
     uint32_t blocks_left;    /* that this call may still pass over */
     struct buffer early;     /* entries of this database that are written out of their turn */
-    struct span string;      /* what is left to write of the last entry's value; its block stays until then */
     struct buffer gone;      /* kv_gone.h, as it was at the beginning; written like a string */
 };
 
@@ -96,13 +94,9 @@ struct service_slice kv_slice(void *self, struct service_place from, uint64_t by
  *
  *   header   = u32 magic, u32 format, u64 index, i64 now in ns, u64 count, i64 meter.busy_until_ns
  *   database = u64 number of entries, u64 index of its last SWAPDB, entries
- *   entry    = u32 key size, u32 value size, u64 version, i64 deadline in ms (KV_NEVER: none),
- *              in format 2: u32 use, u8 type, u8 encoding; key, value
- *   item     = u32 key size, u32 value size, key, value
+ *   entry    = a record (kv_record.h); in format 1 it is of RECORD_FORM_OF_STRINGS
  *
- * The value of what is no string is a u64: so many items follow. What they mean stands in each type's header, and is
- * part of the format. The bytes of a plain checkpoint are a function of the state alone, whatever happened while they
- * were written.
+ * The bytes of a plain checkpoint are a function of the state alone, whatever happened while they were written.
  *
  * Format 3 is an increment (kv_changes.h). It has the header of format 2, and for each database:
  *
@@ -127,9 +121,6 @@ enum {
     CHECKPOINT_HAS_GONE = 1 << 8,
     CHECKPOINT_HEADER_SIZE = 40,
     CHECKPOINT_DATABASE_SIZE = 16,
-    CHECKPOINT_STRING_SIZE = 24,
-    CHECKPOINT_ENTRY_SIZE = 30,
-    CHECKPOINT_ITEM_SIZE = 8,
     CHECKPOINT_CHANGES_SIZE = 24,
     CHECKPOINT_RANGE_SIZE = 4,
     CHECKPOINT_RUN_SIZE = 16,

@@ -83,7 +83,7 @@ static void mix_key(uint8_t *sum, struct kv *kv, struct spot spot, bool named)
     }
     uint64_t kind = (named ? spot.db << 16 : 0) | (uint64_t)type << 1 | (spot_deadline_ms(&spot) != KV_NEVER);
     mix(sum, kind, named ? spot.key : (struct span){0},
-        type == TYPE_STRING ? entry_value(spot.entry) : span_of(elements, sizeof elements));
+        type == TYPE_STRING ? entry_string(kv, spot.entry) : span_of(elements, sizeof elements));
 }
 
 void kv_contents(struct kv_call *call)

@@ -52,13 +52,18 @@ static bool wait_for(struct kv *kv, uint8_t *to, uint64_t size, bool (*take)(str
     return true;
 }
 
+static enum kv_record_form form_of(const struct kv *kv)
+{
+    return kv->typed ? RECORD_FORM : RECORD_FORM_OF_STRINGS;
+}
+
 static bool next_entry(struct kv *kv)
 {
     struct kv_restore *restore = &kv->restore;
     if (restore->stage == RESTORE_INCREMENT)
         return wait_for(kv, restore->head, 1, take_record);
     if (restore->entries-- > 0)
-        return wait_for(kv, restore->head, kv->typed ? CHECKPOINT_ENTRY_SIZE : CHECKPOINT_STRING_SIZE, take_entry_head);
+        return wait_for(kv, restore->head, kv_record_head_size(form_of(kv)), take_entry_head);
     if (kv->typed && ++restore->part < KV_ALL_DATABASES)
         return wait_for(kv, restore->head, CHECKPOINT_DATABASE_SIZE, take_database);
     return items_count(&restore->unfinished) == 0 && wait_for(kv, NULL, 0, NULL);
@@ -133,7 +138,7 @@ static bool next_item(struct kv *kv)
 {
     struct kv_restore *restore = &kv->restore;
     if (restore->items-- > 0)
-        return wait_for(kv, restore->head, CHECKPOINT_ITEM_SIZE, take_item_head);
+        return wait_for(kv, restore->head, RECORD_ITEM_HEAD_SIZE, take_item_head);
     if (restore->runs.size > 0) {
         if (restore->stage == RESTORE_INCREMENT)
             return set_aside(kv);
@@ -154,10 +159,11 @@ static bool next_item(struct kv *kv)
     return false;
 }
 
-static bool take_item(struct kv *kv)
+static bool add_item(struct kv *kv, struct item item)
 {
     struct kv_restore *restore = &kv->restore;
-    struct item_key key = {.tail = {restore->item.data, load_u32(restore->head)}};
+    if (!kv_store_has_room(kv, item.key.size + item.value.size + ITEM_ROOM))
+        return false;
     uint64_t rank = items_count(&restore->row);
     if (is_merging(restore)) {
         struct base_run run = present_run(restore);
@@ -165,15 +171,22 @@ static bool take_item(struct kv *kv)
         rank = run.rank + place;
         restore->runs_done += place + 1 == run.count ? sizeof run : 0;
     }
-    items_insert(&restore->row, rank, &key, span_of(restore->item.data + key.tail.size, load_u32(restore->head + 4)));
+    items_insert(&restore->row, rank, &(struct item_key){.tail = item.key}, item.value);
     return next_item(kv);
+}
+
+static bool take_item(struct kv *kv)
+{
+    struct span bytes = buffer_span(&kv->restore.item);
+    struct item item;
+    return kv_record_next_item(&bytes, RECORD_FORM, &item) && add_item(kv, item);
 }
 
 static bool take_run(struct kv *kv)
 {
     struct kv_restore *restore = &kv->restore;
-    uint64_t all = load_u64(entry_value_bytes(restore->entry)), left = restore->items + 1;
-    struct base_run run = {all - left, load_u64(restore->head + CHECKPOINT_ITEM_SIZE), load_u32(restore->head + 4)};
+    uint64_t all = load_u64(entry_string_bytes(kv, restore->entry)), left = restore->items + 1;
+    struct base_run run = {all - left, load_u64(restore->head + RECORD_ITEM_HEAD_SIZE), load_u32(restore->head + 4)};
     bool ascends = restore->runs.size == 0 || run.base_rank >= restore->base_rank;
     if (run.count == 0 || run.count > left || run.base_rank > INT64_MAX || !ascends)
         return false;
@@ -185,22 +198,30 @@ static bool take_run(struct kv *kv)
 static bool take_item_head(struct kv *kv)
 {
     struct kv_restore *restore = &kv->restore;
-    size_t size = (size_t)load_u32(restore->head) + load_u32(restore->head + 4);
+    uint64_t size = kv_record_item_size(restore->head) - RECORD_ITEM_HEAD_SIZE;
     if (restore->stage == RESTORE_INCREMENT && load_u32(restore->head) == CHECKPOINT_RUN)
-        return wait_for(kv, restore->head + CHECKPOINT_ITEM_SIZE, CHECKPOINT_RUN_SIZE - CHECKPOINT_ITEM_SIZE, take_run);
+        return wait_for(kv, restore->head + RECORD_ITEM_HEAD_SIZE, CHECKPOINT_RUN_SIZE - RECORD_ITEM_HEAD_SIZE, take_run);
     if (is_merging(restore) && restore->base_rank < present_run(restore).base_rank) {
         restore->base_rank++;
         return wait_for(kv, NULL, size, next_item);
     }
-    return size <= INT32_MAX && buffer_reserve(&restore->item, size + 1) && kv_store_has_room(kv, size + ITEM_ROOM) &&
-           wait_for(kv, restore->item.data, size, take_item);
+    buffer_clear(&restore->item);
+    return size <= INT32_MAX && buffer_reserve(&restore->item, RECORD_ITEM_HEAD_SIZE + (size_t)size + 1) &&
+           buffer_append(&restore->item, restore->head, RECORD_ITEM_HEAD_SIZE) &&
+           wait_for(kv, buffer_grow(&restore->item, (size_t)size), size, take_item);
+}
+
+/* Then an item that has come whole need not be gathered. */
+static bool awaits_item(const struct kv_restore *restore)
+{
+    return restore->take == take_item_head && restore->missing == RECORD_ITEM_HEAD_SIZE && !is_merging(restore);
 }
 
 static bool take_entry(struct kv *kv)
 {
     struct kv_restore *restore = &kv->restore;
     bool string = restore->entry->type == TYPE_STRING;
-    restore->items = string ? 0 : load_u64(entry_value_bytes(restore->entry));
+    restore->items = string ? 0 : load_u64(entry_string_bytes(kv, restore->entry));
     return (string || restore->items > 0) && next_item(kv);
 }
 
@@ -210,13 +231,13 @@ static bool pass_item_head(struct kv *kv);
 
 static bool pass_items(struct kv *kv)
 {
-    return kv->restore.items-- > 0 ? wait_for(kv, kv->restore.head, CHECKPOINT_ITEM_SIZE, pass_item_head)
+    return kv->restore.items-- > 0 ? wait_for(kv, kv->restore.head, RECORD_ITEM_HEAD_SIZE, pass_item_head)
                                    : next_entry(kv);
 }
 
 static bool pass_item_head(struct kv *kv)
 {
-    return wait_for(kv, NULL, (uint64_t)load_u32(kv->restore.head) + load_u32(kv->restore.head + 4), pass_items);
+    return wait_for(kv, NULL, kv_record_item_size(kv->restore.head) - RECORD_ITEM_HEAD_SIZE, pass_items);
 }
 
 static bool pass_row(struct kv *kv)
@@ -227,9 +248,10 @@ static bool pass_row(struct kv *kv)
 
 static bool pass_value(struct kv *kv)
 {
-    uint8_t *head = kv->restore.head;
-    return head[28] == TYPE_STRING ? wait_for(kv, NULL, load_u32(head + 4), next_entry)
-                                   : wait_for(kv, head, ENTRY_ROOT_SIZE, pass_row);
+    struct kv_record record;
+    return kv_record_read_head(kv->restore.head, RECORD_FORM, &record) &&
+           (record.type == TYPE_STRING ? wait_for(kv, NULL, record.value_size, next_entry)
+                                       : wait_for(kv, kv->restore.head, RECORD_COUNT_SIZE, pass_row));
 }
 
 static bool take_base_key(struct kv *kv)
@@ -238,12 +260,12 @@ static bool take_base_key(struct kv *kv)
     const struct database *database = kv->databases[restore->db];
     uint64_t hash = kv_table_hash(database->table, entry_key(restore->entry));
     if (!changes_has(&database->changes, changes_range_of(&database->changes, hash)))
-        return wait_for(kv, entry_value_bytes(restore->entry), entry_value_size(restore->entry), take_entry);
+        return wait_for(kv, entry_string_bytes(kv, restore->entry), entry_value_size(restore->entry), take_entry);
     struct item_key key = unfinished_key(restore);
     uint64_t rank;
     if (restore->entry->type != TYPE_STRING && items_search(&restore->unfinished, &key, &rank, NULL)) {
         take_up(kv, rank);
-        return wait_for(kv, entry_value_bytes(restore->entry), ENTRY_ROOT_SIZE, take_entry);
+        return wait_for(kv, entry_string_bytes(kv, restore->entry), RECORD_COUNT_SIZE, take_entry);
     }
     drop_entry(kv);
     return pass_value(kv);
@@ -254,24 +276,21 @@ static bool take_base_key(struct kv *kv)
 static bool take_entry_head(struct kv *kv)
 {
     struct kv_restore *restore = &kv->restore;
-    const uint8_t *head = restore->head;
-    size_t key_size = load_u32(head), value_size = load_u32(head + 4);
-    restore->deadline_ms = (int64_t)load_u64(head + 16);
-    if (value_size > ENTRY_VALUE_SIZE_MAX || load_u64(head + 8) > kv->index)
+    struct kv_record record;
+    if (!kv_record_read_head(restore->head, form_of(kv), &record) || record.version > kv->index)
         return false;
-    if (kv->typed && (head[28] >= TYPE_COUNT || head[29] >= ENCODING_COUNT ||
-                      (head[28] != TYPE_STRING && value_size != ENTRY_ROOT_SIZE)))
-        return false;
+    size_t key_size = record.key.size, value_size = record.value_size;
+    restore->deadline_ms = record.deadline_ms;
     if (restore->db == KV_ALL_DATABASES)
         return wait_for(kv, NULL, key_size, pass_value);
     free_former(kv, value_size > FREED_PIECE ? value_size : 0); /* its block is taken before its bytes come */
     struct entry *entry = restore->entry = kv_store_block(kv, key_size, value_size, restore->deadline_ms);
     if (entry == NULL)
         return false;
-    entry_set_version(entry, load_u64(head + 8));
+    entry_set_version(entry, record.version);
     if (kv->typed) {
-        entry->use = load_u32(head + 24);
-        entry_set_type(entry, head[28], head[29]);
+        entry->use = record.use;
+        entry_set_type(entry, record.type, record.encoding);
     }
     if (restore->stage == RESTORE_BASE)
         return wait_for(kv, entry->bytes + entry_key_offset(entry), key_size, take_base_key);
@@ -405,7 +424,7 @@ static bool take_record(struct kv *kv)
     if (restore->head[0] == CHANGES_RANGE)
         return wait_for(kv, restore->head, CHECKPOINT_RANGE_SIZE, take_range);
     if (restore->head[0] == CHANGES_ENTRY)
-        return wait_for(kv, restore->head, CHECKPOINT_ENTRY_SIZE, take_entry_head);
+        return wait_for(kv, restore->head, kv_record_head_size(RECORD_FORM), take_entry_head);
     if (restore->head[0] != CHANGES_END)
         return false;
     return ++restore->part < KV_ALL_DATABASES ? wait_for(kv, restore->head, CHECKPOINT_CHANGES_SIZE, take_changes)
@@ -482,6 +501,11 @@ bool kv_restore_next(void *self, struct span bytes)
     struct kv_restore *restore = &kv->restore;
     free_former(kv, FREED_A_BYTE * (uint64_t)bytes.size);
     while (!restore->failed && restore->take != NULL) {
+        struct item item;
+        if (awaits_item(restore) && kv_record_next_item(&bytes, RECORD_FORM, &item)) {
+            restore->failed = !add_item(kv, item);
+            continue;
+        }
         size_t size = restore->missing < bytes.size ? (size_t)restore->missing : bytes.size;
         if (size > 0 && restore->to != NULL) {
             memcpy(restore->to, bytes.data, size);

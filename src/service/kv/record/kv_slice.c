@@ -49,7 +49,7 @@ static uint64_t take_entry(struct kv *kv, const struct entry *entry, uint64_t of
     struct items row = entry_items(kv, entry);
     part.digest = hash_mix(part.digest, (uint64_t)entry_deadline_ms(entry));
     part.digest = hash_mix(part.digest, (uint64_t)entry->use << 16 | (uint64_t)entry->type << 8 | entry->encoding);
-    uint64_t rest = entry->type == TYPE_STRING ? take_string(entry_value(entry), offset, bytes, &part)
+    uint64_t rest = entry->type == TYPE_STRING ? take_string(entry_string(kv, entry), offset, bytes, &part)
                                                : take_row(&row, offset, bytes, &part);
     slice->digest += part.digest;
     slice->bytes += part.bytes;
@@ -114,7 +114,7 @@ bool kv_spoil(void *self, struct span key, uint64_t draw)
     if (!kv->typed || (key.size > 0 && (entry == NULL || entry->type != TYPE_STRING || entry_value_size(entry) == 0)))
         return false;
     if (entry != NULL)
-        entry_value_bytes(entry)[draw % entry_value_size(entry)] ^= 1;
+        entry_string_bytes(kv, entry)[draw % entry_value_size(entry)] ^= 1;
     kv->swapped[KV_OWN] = 1;
     return true;
 }

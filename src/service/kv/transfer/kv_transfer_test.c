@@ -8,6 +8,7 @@
 #include "service/directory/directory.h"
 #include "service/kv/kv_families_test.h"
 #include "service/kv/shard/kv_shard.h"
+#include "service/kv/transfer/transfer_internal.h"
 #include "service/kv/transfer/transfer_outflow.h"
 
 enum { GIVER, RECEIVER, FOLLOWER, MODEL, SIDES };
@@ -17,6 +18,7 @@ static struct {
     struct kv_test *sides[SIDES];
     uint64_t index, number, adopted;
     int64_t now_ns;
+    uint32_t level;
     size_t piece_size;
     struct random random;
     bool has_clients;
@@ -32,6 +34,7 @@ static struct kv_test *at(int side)
 {
     run.sides[side]->index = run.index;
     run.sides[side]->now_ns = run.now_ns;
+    run.sides[side]->level = run.level;
     return run.sides[side];
 }
 
@@ -57,6 +60,14 @@ static int start(void **state)
     }
     run.now_ns = run.sides[GIVER]->now_ns;
     run.piece_size = 700;
+    run.level = LEVEL_NEWEST;
+    return 0;
+}
+
+static int start_before_records(void **state)
+{
+    (void)start(state);
+    run.level = LEVEL_RECORDS - 1;
     return 0;
 }
 
@@ -176,6 +187,9 @@ static void copy(bool first_pass)
         if (result == OUTFLOW_BUSY)
             continue;
         assert_true(piece.size <= run.piece_size);
+        bool begins_frame = run.slice.verb == 0 && piece.size > ARGUMENT_HEADER_SIZE;
+        if (begins_frame && piece.data[ARGUMENT_HEADER_SIZE] != FRAME_GONE && piece.data[ARGUMENT_HEADER_SIZE] != FRAME_FOUNDED)
+            assert_int_equal(frame_form(piece.data[ARGUMENT_HEADER_SIZE]) == RECORD_FORM, run.level >= LEVEL_RECORDS);
         run.slice.verb = result == OUTFLOW_FRAGMENT;
         run.slice.digest = crc32c((uint32_t)run.slice.digest, piece.data, piece.size);
         assert_string_equal(say_with(RECEIVER, OP_TRANSFER_PIECE, run.slice, piece), DONE);
@@ -242,7 +256,8 @@ static void move_all(uint64_t slice_bytes)
 
 static void test_all_types_arrive_as_they_were_while_clients_write(void **state)
 {
-    for (uint64_t seed = 1; seed <= 6; seed++) {
+    for (uint64_t seed = 1; seed <= 9; seed++) {
+        run.level = seed <= 6 ? LEVEL_NEWEST : LEVEL_RECORDS - 1;
         random_seed(&run.random, seed);
         run.piece_size = seed % 2 == 0 ? 700 : 20000;
         for (int i = 0; i < 600; i++)
@@ -405,6 +420,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_key_has_one_owner_at_most, start, stop),
         cmocka_unit_test_setup_teardown(test_a_closed_slice_opens_by_itself_and_cannot_be_decided_then, start, stop),
         cmocka_unit_test_setup_teardown(test_locks_records_and_functions_go_along, start, stop),
+        cmocka_unit_test_setup_teardown(test_locks_records_and_functions_go_along, start_before_records, stop),
         cmocka_unit_test_setup_teardown(test_a_prefix_takes_its_keys_without_a_tag, start, stop),
         cmocka_unit_test_setup_teardown(test_pieces_of_one_byte_carry_a_key, start, stop),
     };

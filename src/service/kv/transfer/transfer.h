@@ -35,7 +35,7 @@
  *     transfer_take.c     the receiver's steps
  *     transfer_end.c      dropping keys; the end
  *     transfer_outflow.c  reading a slice at the giver's leader
- *     transfer_stage.c    storing its records at the receiver */
+ *     transfer_stage.c    storing its frames at the receiver */
 #ifndef LOCKSTEP_SERVICE_KV_TRANSFER_TRANSFER_H
 #define LOCKSTEP_SERVICE_KV_TRANSFER_TRANSFER_H
 

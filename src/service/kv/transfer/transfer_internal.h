@@ -5,21 +5,23 @@
  *   transfer claims   prefix  ->  u16 end slot of its claim
  *   transfer turn     one item: u64 transfer, u64 its last decided attempt, i64 the time at which its turn ends
  *   transfer staged   the giver's name of a staged lock or record of ONCE  ->  its name here
- *   transfer value    the items so far of a value that comes in several records
- *   transfer rest     the fragments so far of a record that is larger than a piece
+ *   transfer value    the items so far of a value that comes in several frames
+ *   transfer rest     the fragments so far of a frame that is larger than a piece
  *
- * A piece is a list of records, whose layouts are part of the format of logs:
+ * A piece is a list of *frames*, whose layouts are part of the format of logs:
  *
- *   record = u32 size of the rest, u8 kind, body
- *   ITEMS  = items, which belong to the next ENTRY
- *   ENTRY  = u8 database, u8 type, u8 encoding, u32 use, i64 deadline, u32 key size, key; then a string or more items
+ *   frame  = u32 size of the rest, u8 kind, body
+ *   ITEMS  = the first items of the next record (record/kv_record.h)
+ *   ENTRY  = u8 database, a record without the items that have come ahead
+ *   LOCK   = i64 the giver's time, such a record of a lock's row
  *   GONE   = u8 database, key
- *   LOCK   = i64 the giver's time, u32 name size, the name of a lock's row, its items
  *   FOUNDED has no body. It follows the settings and functions
- *   item   = u32 key size, key, u32 value size, value */
+ *
+ * Before LEVEL_RECORDS the first three have other numbers, and records of old forms. */
 #ifndef LOCKSTEP_SERVICE_KV_TRANSFER_TRANSFER_INTERNAL_H
 #define LOCKSTEP_SERVICE_KV_TRANSFER_TRANSFER_INTERNAL_H
 
+#include "service/kv/record/kv_record.h"
 #include "service/kv/store/kv_row.h"
 #include "service/kv/script/script_rows.h"
 #include "service/kv/transfer/transfer.h"
@@ -38,8 +40,21 @@
 #define TRANSFER_ERROR_OUTDATED "ERR the step belongs to another transfer or attempt"
 #define TRANSFER_ERROR_HELD "TRYAGAIN a transaction holds the whole shard"
 
-enum record_kind { RECORD_ITEMS, RECORD_ENTRY, RECORD_GONE, RECORD_LOCK, RECORD_FOUNDED };
-enum { RECORD_ENTRY_HEAD_SIZE = 15 };
+enum frame_kind {
+    FRAME_OLD_ITEMS,
+    FRAME_OLD_ENTRY,
+    FRAME_GONE,
+    FRAME_OLD_LOCK,
+    FRAME_FOUNDED,
+    FRAME_ITEMS,
+    FRAME_ENTRY,
+    FRAME_LOCK,
+};
+
+static inline enum kv_record_form frame_form(unsigned kind)
+{
+    return kind >= FRAME_ITEMS ? RECORD_FORM : kind == FRAME_OLD_LOCK ? RECORD_FORM_OF_OLD_LOCK : RECORD_FORM_OF_OLD_ENTRY;
+}
 
 enum { SLICE_PATIENCE_MS = 1000 };
 
@@ -90,8 +105,8 @@ bool leftovers_drop_some(struct kv *kv);
 
 /* --- transfer_stage.c --- */
 
-/* False: a record is malformed, or there is no room. Those before it have been staged. */
-bool stage_records(struct kv *kv, struct span records);
+/* False: a frame is malformed, or there is no room. Those before it have been staged. */
+bool stage_frames(struct kv *kv, struct span frames);
 /* Drops a staged lock or record of ONCE, by the giver's name for it. */
 void stage_drop_own(struct kv *kv, struct span name);
 

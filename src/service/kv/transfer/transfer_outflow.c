@@ -11,6 +11,7 @@
 #include "service/kv/lock/kv_lock.h"
 #include "service/kv/shard/kv_slots.h"
 #include "service/kv/transfer/transfer_internal.h"
+#include "service/kv/upgrade/upgrade_frames.h"
 
 enum { STEP_KEYS = 4096, DUE_HEAD_SIZE = 3, OWN_ENTRY_BYTES = 256 /* about */ };
 
@@ -28,11 +29,11 @@ struct outflow {
     uint64_t hash;
     uint64_t pass_due; /* so many due keys are still sent in that pass */
 
-    struct buffer records; /* from `sent` on they are in no piece yet */
+    struct buffer frames; /* from `sent` on they are in no piece yet */
     size_t sent;
-    /* A row that is being sent, and the beginning of its last record. */
+    /* A row that is being sent, and the beginning of its last frame. */
     struct items row;
-    uint64_t rank;
+    struct kv_record_position at;
     struct buffer head;
 };
 
@@ -45,7 +46,7 @@ void outflow_end(struct kv *kv)
     items_clear(&flow->due);
     items_clear(&flow->row);
     kv->pool.usage = usage;
-    buffer_free(&flow->records);
+    buffer_free(&flow->frames);
     buffer_free(&flow->head);
     heap_free(kv->heap, flow);
     kv->outflow = NULL;
@@ -139,7 +140,7 @@ enum outflow_result outflow_prepare(struct kv *kv)
         *kv->outflow = (struct outflow){.number = kv->shard.transfer.number,
                                         .due.pool = &kv->pool,
                                         .row.pool = &kv->pool,
-                                        .records.heap = kv->heap,
+                                        .frames.heap = kv->heap,
                                         .head.heap = kv->heap};
     }
     if (!kv_slots_build_some(kv))
@@ -230,52 +231,41 @@ void outflow_skip_keys(struct kv *kv)
     kv->outflow->pass_due = 0;
 }
 
-/* ---- records ---- */
+/* ---- frames ---- */
 
 static void put(struct outflow *flow, struct buffer *out, const void *bytes, size_t size)
 {
-    flow->has_failed |= size > 0 && !buffer_append(out, bytes, size);
+    flow->has_failed |= !buffer_append(out, bytes, size);
 }
 
-static void put_sized(struct outflow *flow, struct buffer *out, struct span bytes)
+/* Returns the place for end_frame. */
+static size_t begin_frame(struct outflow *flow, struct span head)
 {
-    uint8_t size[4];
-    store_u32(size, (uint32_t)bytes.size);
-    put(flow, out, size, sizeof size);
-    put(flow, out, bytes.data, bytes.size);
-}
-
-/* Returns the place for end_record. */
-static size_t begin_record(struct outflow *flow, struct span head)
-{
-    size_t place = flow->records.size;
-    put_sized(flow, &flow->records, head);
+    size_t place = flow->frames.size;
+    flow->has_failed |= !command_argument(&flow->frames, head);
     return place;
 }
 
-static void end_record(struct outflow *flow, size_t place)
+static void end_frame(struct outflow *flow, size_t place)
 {
     if (!flow->has_failed)
-        store_u32(flow->records.data + place, (uint32_t)(flow->records.size - place - 4));
+        store_u32(flow->frames.data + place, (uint32_t)(flow->frames.size - place - ARGUMENT_HEADER_SIZE));
 }
 
-/* Writes a record with the row's next items, and lets go of the row after the last. */
-static void write_row(struct outflow *flow, size_t size)
+/* Writes a frame with the row's next items, and lets go of the row after the last. */
+static void write_row(struct kv *kv, size_t size)
 {
-    struct items_cursor cursor = items_from(&flow->row, flow->rank);
-    uint64_t count = 0;
+    struct outflow *flow = kv->outflow;
+    struct items_cursor cursor = items_from(&flow->row, flow->at.rank);
     size_t bytes = 0;
-    for (struct item item; bytes < size && items_next(&cursor, &item); count++)
-        bytes += 8 + item.key.size + item.value.size;
-    bool is_last = flow->rank + count == items_count(&flow->row);
-    size_t place = begin_record(flow, is_last ? buffer_span(&flow->head) : span_of(&(uint8_t){RECORD_ITEMS}, 1));
-    cursor = items_from(&flow->row, flow->rank);
-    flow->rank += count;
-    for (struct item item; count-- > 0 && items_next(&cursor, &item);) {
-        put_sized(flow, &flow->records, item.key);
-        put_sized(flow, &flow->records, item.value);
-    }
-    end_record(flow, place);
+    for (struct item item; bytes < size && items_next(&cursor, &item);)
+        bytes += RECORD_ITEM_HEAD_SIZE + item.key.size + item.value.size;
+    bool is_last = cursor.rank == items_count(&flow->row);
+    const struct span head = is_last ? buffer_span(&flow->head) : span_of(&(uint8_t){upgrade_frame(kv, FRAME_ITEMS)}, 1);
+    size_t place = begin_frame(flow, head);
+    flow->has_failed |= !kv_record_write_piece(&(struct kv_record_value){.row = flow->row}, frame_form(head.data[0]),
+                                            &flow->at, cursor.rank, bytes, &flow->frames);
+    end_frame(flow, place);
     if (is_last)
         items_clear(&flow->row);
 }
@@ -284,28 +274,24 @@ static void write_row(struct outflow *flow, size_t size)
 static void write_entry(struct kv *kv, uint32_t db, const struct entry *entry)
 {
     struct outflow *flow = kv->outflow;
-    uint8_t head[1 + RECORD_ENTRY_HEAD_SIZE] = {RECORD_ENTRY, (uint8_t)db, entry->type, entry->encoding};
-    size_t head_size = sizeof head;
-    store_u32(head + 4, entry->use);
-    store_u64(head + 8, (uint64_t)entry_deadline_ms(entry));
-    if (db == KV_OWN && kv_lock_name_in(entry_key(entry), &(struct span){0})) {
-        head[0] = RECORD_LOCK;
-        store_u64(head + 1, (uint64_t)kv->now_ns);
-        head_size = 9;
-    }
+    bool is_lock = db == KV_OWN && kv_lock_name_in(entry_key(entry), &(struct span){0});
+    uint8_t head[9] = {upgrade_frame(kv, is_lock ? FRAME_LOCK : FRAME_ENTRY)};
+    store_u64(head + 1, is_lock ? (uint64_t)kv->now_ns : db);
+    const struct span words = span_of(head, is_lock ? 9 : 2);
+    const struct kv_record record = kv_record_of(kv, entry, frame_form(head[0]));
     if (entry->type == TYPE_STRING) {
-        size_t place = begin_record(flow, span_of(head, head_size));
-        put_sized(flow, &flow->records, entry_key(entry));
-        put(flow, &flow->records, entry_value(entry).data, entry_value_size(entry));
-        end_record(flow, place);
+        size_t place = begin_frame(flow, words);
+        flow->has_failed |= !kv_record_write(&record, &flow->frames);
+        end_frame(flow, place);
         return;
     }
-    struct items row = entry_items(kv, entry);
+    invariant(flow->row.root == NULL, "KV-TRANSFER one row is sent at a time");
     buffer_clear(&flow->head);
-    put(flow, &flow->head, head, head_size);
-    put_sized(flow, &flow->head, entry_key(entry));
-    flow->row = items_copy(&row);
-    flow->rank = 0;
+    put(flow, &flow->head, words.data, words.size);
+    flow->has_failed |= !kv_record_write(&record, &flow->head);
+    if (!flow->has_failed)
+        flow->row = items_copy(&record.value.row);
+    flow->at = (struct kv_record_position){0};
 }
 
 static void write_key(struct kv *kv, uint32_t db, struct span key)
@@ -315,9 +301,9 @@ static void write_key(struct kv *kv, uint32_t db, struct span key)
         write_entry(kv, db, entry);
         return;
     }
-    size_t place = begin_record(kv->outflow, span_of((uint8_t[]){RECORD_GONE, (uint8_t)db}, 2));
-    put(kv->outflow, &kv->outflow->records, key.data, key.size);
-    end_record(kv->outflow, place);
+    size_t place = begin_frame(kv->outflow, span_of((uint8_t[]){FRAME_GONE, (uint8_t)db}, 2));
+    put(kv->outflow, &kv->outflow->frames, key.data, key.size);
+    end_frame(kv->outflow, place);
 }
 
 /* ---- what comes next. Each of these returns false if it has nothing left. ---- */
@@ -334,7 +320,7 @@ static bool write_shared(struct kv *kv)
     if (entry != NULL)
         write_entry(kv, KV_OWN, entry);
     if (flow->shared++ == count)
-        (void)begin_record(flow, span_of(&(uint8_t){RECORD_FOUNDED}, 1));
+        (void)begin_frame(flow, span_of(&(uint8_t){FRAME_FOUNDED}, 1));
     return true;
 }
 
@@ -351,7 +337,7 @@ static bool write_stored(struct kv *kv, size_t size, uint32_t *left)
     if (table->count > 0)
         kv_slots_seek(kv, flow->db, flow->slot, flow->hash, &cursor);
     for (; table->count > 0 && (entry = kv_slots_next(&cursor)) != NULL; last = entry) {
-        if (last != NULL && (flow->row.root != NULL || flow->records.size >= size || *left == 0)) {
+        if (last != NULL && (flow->row.root != NULL || flow->frames.size >= size || *left == 0)) {
             flow->hash = kv_table_hash(table, entry_key(entry));
             if (flow->hash != kv_table_hash(table, entry_key(last)))
                 return true;
@@ -359,7 +345,7 @@ static bool write_stored(struct kv *kv, size_t size, uint32_t *left)
         } else if (transfer_slice_has(transfer, entry_key(entry), flow->slot)) {
             write_entry(kv, flow->db, entry);
             if (flow->row.root != NULL)
-                write_row(flow, size);
+                write_row(kv, size);
         }
         *left -= *left > 0;
     }
@@ -392,12 +378,12 @@ static bool write_due(struct kv *kv, bool first_pass, uint32_t *left)
 static enum outflow_result fill(struct kv *kv, size_t size, bool first_pass)
 {
     struct outflow *flow = kv->outflow;
-    for (uint32_t left = STEP_KEYS; flow->records.size < size && !flow->has_failed;) {
+    for (uint32_t left = STEP_KEYS; flow->frames.size < size && !flow->has_failed;) {
         flow->has_failed = !heap_has_room(kv->heap, KV_ROOM_MIN);
         if (flow->has_failed || left == 0)
             return OUTFLOW_BUSY;
         if (flow->row.root != NULL)
-            write_row(flow, size);
+            write_row(kv, size);
         else if (!write_shared(kv) && !write_stored(kv, size, &left) && !write_due(kv, first_pass, &left))
             return OUTFLOW_DONE;
     }
@@ -406,24 +392,24 @@ static enum outflow_result fill(struct kv *kv, size_t size, bool first_pass)
 
 enum outflow_result outflow_read(struct kv *kv, size_t size, bool first_pass, struct span *out)
 {
-    enum { FILL_PARTS = 3 }; /* so that the last record, which may be as large again, seldom needs a second piece */
+    enum { FILL_PARTS = 3 }; /* so that the last frame, which may be as large again, seldom needs a second piece */
     struct outflow *flow = kv->outflow;
     enum outflow_result result = OUTFLOW_BUSY;
     if (flow == NULL || flow->attempt != kv->shard.transfer.attempt)
         return OUTFLOW_FAILED;
-    if (flow->sent == flow->records.size) {
+    if (flow->sent == flow->frames.size) {
         struct item_usage usage = kv->pool.usage;
-        if (flow->records.capacity > 2 * size)
-            buffer_free(&flow->records);
-        buffer_clear(&flow->records);
+        if (flow->frames.capacity > 2 * size)
+            buffer_free(&flow->frames);
+        buffer_clear(&flow->frames);
         flow->sent = 0;
         result = fill(kv, size < FILL_PARTS ? 1 : size / FILL_PARTS, first_pass);
         kv->pool.usage = usage;
     }
-    size_t left = flow->records.size - flow->sent;
+    size_t left = flow->frames.size - flow->sent;
     if (flow->has_failed || left == 0)
         return flow->has_failed ? OUTFLOW_FAILED : result;
-    *out = span_of(flow->records.data + flow->sent, left < size ? left : size);
+    *out = span_of(flow->frames.data + flow->sent, left < size ? left : size);
     flow->sent += out->size;
     return left > size ? OUTFLOW_FRAGMENT : OUTFLOW_PIECE;
 }

@@ -12,7 +12,7 @@ enum outflow_result {
     OUTFLOW_BUSY, /* it has done a bounded amount of work, and is to be called again */
     OUTFLOW_DONE,
     OUTFLOW_PIECE,
-    OUTFLOW_FRAGMENT, /* a piece that ends in the middle of a record */
+    OUTFLOW_FRAGMENT, /* a piece that ends in the middle of a frame */
     OUTFLOW_FAILED,   /* for lack of memory, or because the state has been replaced */
 };
 

@@ -84,7 +84,7 @@ static bool stage_fragments(struct kv *kv, struct span last)
     (void)buffer_append(&whole, last.data, last.size);
     kv_row_clear(kv, TRANSFER_REST);
     kv_collect(kv, UINT64_MAX);
-    bool is_staged = stage_records(kv, buffer_span(&whole));
+    bool is_staged = stage_frames(kv, buffer_span(&whole));
     buffer_free(&whole);
     return is_staged;
 }
@@ -108,7 +108,7 @@ void kv_transfer_piece(struct kv_call *call)
     (void)ask_for(kv, piece.size);
     if (error == NULL && words.verb != 0)
         keep_fragment(kv, piece);
-    else if (error == NULL && !(kv_row_count(kv, TRANSFER_REST) > 0 ? stage_fragments : stage_records)(kv, piece))
+    else if (error == NULL && !(kv_row_count(kv, TRANSFER_REST) > 0 ? stage_fragments : stage_frames)(kv, piece))
         error = "ERR a malformed piece of a transfer";
     transfer->pieces++;
     transfer->digest = crc32c((uint32_t)transfer->digest, piece.data, piece.size);
