@@ -70,7 +70,8 @@ def values_travel(one, two, _):
     assert one(("EVAL", move, "2", "a:from", "b:to", "5")) == [-5, 5]
     assert two("GET a:from", "GET b:to") == ["-5", "5"]
     refused(one(("EVAL", "return redis.call('SET', 'b:other', 1)", "2", "a:from", "b:to")), "CROSSGROUP", "KEYS")
-    refused(one.multi("COPY a:from b:to DB 1"), "CROSSGROUP", "database")
+    assert one.multi("COPY a:from b:to DB 1") == [1]
+    assert two("GET b:to", "SELECT 1", "GETDEL b:to", "SELECT 0") == ["5", "OK", "-5", "OK"]
 
 
 def watch_over_groups(one, two, _):

@@ -46,10 +46,10 @@ static int tear_down(void **)
 /* The step must succeed. Puts the parcel of its answer into `out`. */
 static void step(struct group *group, uint32_t flags, struct span parcel, const char *lines, struct buffer *out)
 {
-    const char *answer = run_step(
-        group, (struct step){.id = rig.transaction, .flags = FLAGS | TX_FIRST | flags, .parcel = parcel}, lines);
-    if (answer[0] != '*')
-        fail_msg("%s: %s", lines, answer);
+    encode_step(group->test, (struct step){.id = rig.transaction, .flags = FLAGS | TX_FIRST | flags, .parcel = parcel}, lines);
+    kv_test_deliver(group->test, false);
+    if (group->test->reply.data[0] != '*')
+        fail_msg("%s: %s", lines, kv_test_text(group->test));
     struct span rest = resp_elements(buffer_span(&group->test->reply)), last = {0};
     while (rest.size > 0)
         last = resp_content(resp_next(&rest));
@@ -172,7 +172,7 @@ static void an_excerpt_of_a_set_finds_its_members(void **)
         add_need(span_of(need, (size_t)(i == 0 ? sprintf(need, "%c%s", NEED_MEMBER, long_member)
                                                : sprintf(need, "%cmember-%u", NEED_MEMBER, 580 + i))));
     borrow("SMOVE k here member-581;SMOVE k here member-600;SMOVE k here member-601;SADD k member-620");
-    expect(rig.host.test, "SMEMBERS here", "*2|$10|member-581|$10|member-600|");
+    expect(rig.host.test, "SMEMBERS here", "~2|$10|member-581|$10|member-600|");
     expect(rig.like_owner, "SREM k member-581 member-600", ":2|");
     expect(rig.like_owner, "SADD k member-620", ":1|");
     expect_same(rig.owner.test, "k", rig.like_owner, "k");
