@@ -23,7 +23,8 @@ static struct span later_of(const struct lender *lender)
 static struct party *move_at(struct coordinator *coordinator, uint32_t party, uint32_t flags)
 {
     coordinator->move = 0;
-    coordinator->moves[0] = (struct move){party, TX_LOANS | (coordinator->loans->has_records ? TX_RECORDS : 0u) | flags};
+    coordinator->moves[0] = (struct move){party,
+                                          TX_LOANS | (coordinator->loans->has_records ? TX_RECORDS : 0u) | flags};
     return &coordinator->parties[party];
 }
 

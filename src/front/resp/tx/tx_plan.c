@@ -469,7 +469,8 @@ const char *plan_stage(struct coordinator *coordinator, struct span commands, st
     bool locks = stages->has_loans && first && !stages->holds_shards && later.size > 0;
     bool lends = locks || (found.travels && (stages->has_loans || coordinator->lessons.drive.drives) &&
                            loans_suit(coordinator, commands));
-    if ((lends && !loans_create(coordinator, found.travels ? commands : (struct span){0})) || (locks && !loans_lock(coordinator, later)) ||
+    if ((lends && !loans_create(coordinator, found.travels ? commands : (struct span){0})) ||
+        (locks && !loans_lock(coordinator, later)) ||
         !deal(coordinator, commands, watched, found.travels && !lends ? &coordinator->parties[last] : NULL) ||
         (first && has_token &&
          !once_identify(coordinator, buffer_span(&coordinator->stages.commands), commands_span(coordinator, &found))))

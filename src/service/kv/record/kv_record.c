@@ -43,15 +43,15 @@ struct kv_record kv_record_of(struct kv *kv, const struct entry *entry, enum kv_
     const bool is_string = entry->type == TYPE_STRING;
     const struct items row = entry_items(kv, entry);
     return (struct kv_record){.form = form,
-                           .type = entry->type,
-                           .encoding = entry->encoding,
-                           .value_size = entry_value_size(entry),
-                           .use = entry->use,
-                           .version = entry->version,
-                           .deadline_ms = entry_deadline_ms(entry),
-                           .count = is_string ? entry_value_size(entry) : items_count(&row),
-                           .key = entry_key(entry),
-                           .value = {is_string ? entry_string(kv, entry) : (struct span){0}, row}};
+                              .type = entry->type,
+                              .encoding = entry->encoding,
+                              .value_size = entry_value_size(entry),
+                              .use = entry->use,
+                              .version = entry->version,
+                              .deadline_ms = entry_deadline_ms(entry),
+                              .count = is_string ? entry_value_size(entry) : items_count(&row),
+                              .key = entry_key(entry),
+                              .value = {is_string ? entry_string(kv, entry) : (struct span){0}, row}};
 }
 
 /* These two return the end of what they have written. */
@@ -124,13 +124,14 @@ static bool write_item(struct item item, enum kv_record_form form, uint64_t *off
 }
 
 bool kv_record_write_piece(const struct kv_record_value *value, enum kv_record_form form, struct kv_record_position *at,
-                        uint64_t end, size_t size, struct buffer *out)
+                           uint64_t end, size_t size, struct buffer *out)
 {
     if (value->row.root == nullptr)
         return write_parts(&value->bytes, 1, &at->offset, &size, out);
     invariant(value->bytes.size == 0, "RECORD a value is a string or a row");
     struct items_cursor cursor = items_from(&value->row, at->rank);
-    for (struct item item; at->rank < end && items_next(&cursor, &item); *at = (struct kv_record_position){at->rank + 1, 0})
+    for (struct item item; at->rank < end && items_next(&cursor, &item);
+         *at = (struct kv_record_position){at->rank + 1, 0})
         if (!write_item(item, form, &at->offset, &size, out))
             return false;
     return true;

@@ -7,8 +7,8 @@
  * What the items mean stands in each type's header, and is part of the format. Nothing here looks at that.
  *
  * A long value is written and read in pieces, which may end anywhere. The writer goes on from a position. The reader
- * takes the items that are complete and returns the rest, which its caller keeps until more comes: a checkpoint's reader
- * in memory, and the receiver of a transfer or a loan in its replicated state.
+ * takes the items that are complete and returns the rest, which its caller keeps until more comes: a checkpoint's
+ * reader in memory, and the receiver of a transfer or a loan in its replicated state.
  *
  * Old checkpoints and logs have the same facts in other orders. Each such *form* is only another list of fields. */
 #ifndef LOCKSTEP_SERVICE_KV_RECORD_H
@@ -76,7 +76,7 @@ bool kv_record_write(const struct kv_record *record, struct buffer *out);
 /* Appends at most `size` bytes of a string, or of the items before the rank `end`, and moves the position. True: that
  * was all. It also stops when the heap is full. */
 bool kv_record_write_piece(const struct kv_record_value *value, enum kv_record_form form, struct kv_record_position *at,
-                        uint64_t end, size_t size, struct buffer *out);
+                           uint64_t end, size_t size, struct buffer *out);
 
 /* --- Reading. The bytes come from a disk or a peer, and false means that they are malformed. --- */
 

@@ -120,10 +120,10 @@ static bool plan_stash(struct loans *loans, struct kv *kv, const struct spot *sp
 static struct kv_record record_for(const struct loans *loans, const struct spot *spot, const struct kv_value *value)
 {
     struct kv_record record = {.form = loan_form_of(loans->step),
-                            .type = (uint8_t)value->type,
-                            .encoding = (uint8_t)value->encoding,
-                            .deadline_ms = spot_deadline_ms(spot),
-                            .value.row = value->items};
+                               .type = (uint8_t)value->type,
+                               .encoding = (uint8_t)value->encoding,
+                               .deadline_ms = spot_deadline_ms(spot),
+                               .value.row = value->items};
     if (value->type == TYPE_STRING && value->spot.entry != NULL)
         record.value.bytes = entry_string(value->kv, value->spot.entry);
     record.value_size = value->type == TYPE_STRING ? (uint32_t)record.value.bytes.size : RECORD_COUNT_SIZE;
@@ -145,7 +145,8 @@ static const char *pack(struct loans *loans, const struct spot *spot, const stru
                  buffer_append(&bytes, words, sizeof words) && (!in_pieces || plan_stash(loans, kv, spot, &record)) &&
                  kv_record_write(&record, &bytes) &&
                  (record.type == TYPE_STRING ||
-                  kv_record_write_piece(&record.value, record.form, &(struct kv_record_position){0}, record.count, size, &bytes)) &&
+                  kv_record_write_piece(&record.value, record.form, &(struct kv_record_position){0}, record.count, size,
+                                        &bytes)) &&
                  tx_parcel_add(parcel, (struct tx_parcelled){spot->db, spot->key, buffer_span(&bytes)});
     buffer_free(&bytes);
     return whole ? NULL : KV_ERROR_MEMORY;
@@ -251,7 +252,8 @@ static const char *read_value(struct loans *loans, struct kv *kv, struct tx_parc
 }
 
 /* A key that has expired since it was lent stays away. One without needs was lent by its former owner. */
-static const char *take_back(const struct loans *loans, struct kv *kv, const struct spot *spot, const struct kv_record *excerpt)
+static const char *take_back(const struct loans *loans, struct kv *kv, const struct spot *spot,
+                             const struct kv_record *excerpt)
 {
     struct kv_value changed = kv_value_fresh(kv, (enum kv_type)excerpt->type);
     changed.items = excerpt->value.row;

@@ -90,7 +90,8 @@ void stash_put_outgoing(struct kv *kv, struct tx_part *part, struct tx_parcelled
     part->shared_bytes -= drop(kv, part->id, OUTGOING | name.db, name.key);
     struct stash stash = stash_open(kv, part->id, OUTGOING | name.db, name.key);
     if (items_count(&value.row) > 0)
-        kv_store_give_row(kv, &stash.spot, value.row, TYPE_LIST, is_hashed ? ENCODING_INDEXED : ENCODING_PACKED, KV_NEVER);
+        kv_store_give_row(kv, &stash.spot, value.row, TYPE_LIST, is_hashed ? ENCODING_INDEXED : ENCODING_PACKED,
+                          KV_NEVER);
     else
         invariant(kv_store_put(&call, &stash.spot, value.bytes, KV_NEVER) == NULL,
                   "KV-TX the heap has the room that the limit of the data leaves");
@@ -101,7 +102,7 @@ void stash_put_outgoing(struct kv *kv, struct tx_part *part, struct tx_parcelled
 struct kv_record_value stash_incoming(struct kv *kv, struct tx_id id, struct tx_parcelled name)
 {
     return (struct kv_record_value){stashed(kv, id, INCOMING_BYTES | name.db, name.key).value.bytes,
-                                 stashed(kv, id, INCOMING_ROW | name.db, name.key).value.row};
+                                    stashed(kv, id, INCOMING_ROW | name.db, name.key).value.row};
 }
 
 void stash_drop_incoming(struct kv *kv, struct tx_part *part, struct tx_parcelled name)
@@ -155,12 +156,14 @@ static bool fetch(struct kv_call *call, enum kv_record_form form, struct tx_part
     return true;
 }
 
-static void take_items(struct kv *kv, enum kv_record_form form, struct tx_id id, struct tx_parcelled item, struct spot *bytes)
+static void take_items(struct kv *kv, enum kv_record_form form, struct tx_id id, struct tx_parcelled item,
+                       struct spot *bytes)
 {
     struct kv_call call = kv_call_own(kv, KV_OWN);
     struct stash stash = stash_open(kv, id, INCOMING_ROW | item.db, item.key);
     struct kv_value row = kv_value_at(kv, &stash.spot, TYPE_LIST);
-    struct span rest = loan_read_items(kv, entry_string(kv, bytes->entry), form, loan_has_mark(item.value, LOAN_IS_HASHED), kv_value_edit(&row));
+    struct span rest = loan_read_items(kv, entry_string(kv, bytes->entry), form,
+                                       loan_has_mark(item.value, LOAN_IS_HASHED), kv_value_edit(&row));
     kv_value_done(&row, NULL);
     stash_close(kv, &stash, 0);
     /* If any item was complete, the rest is the end of this piece. */
@@ -169,7 +172,8 @@ static void take_items(struct kv *kv, enum kv_record_form form, struct tx_id id,
                   "KV-TX the heap has the room that the limit of the data leaves");
 }
 
-static const char *append(struct kv *kv, enum kv_record_form form, struct tx_id id, struct tx_parcelled item, struct spot *bytes)
+static const char *append(struct kv *kv, enum kv_record_form form, struct tx_id id, struct tx_parcelled item,
+                          struct spot *bytes)
 {
     struct kv_call call = kv_call_own(kv, KV_OWN);
     struct span piece = kv_key_name(item.value, LOAN_PIECE_HEAD_SIZE);

@@ -46,7 +46,8 @@ static int tear_down(void **)
 /* The step must succeed. Puts the parcel of its answer into `out`. */
 static void step(struct group *group, uint32_t flags, struct span parcel, const char *lines, struct buffer *out)
 {
-    encode_step(group->test, (struct step){.id = rig.transaction, .flags = FLAGS | TX_FIRST | flags, .parcel = parcel}, lines);
+    encode_step(group->test, (struct step){.id = rig.transaction, .flags = FLAGS | TX_FIRST | flags, .parcel = parcel},
+                lines);
     kv_test_deliver(group->test, false);
     if (group->test->reply.data[0] != '*')
         fail_msg("%s: %s", lines, kv_test_text(group->test));
