@@ -198,7 +198,8 @@ static bool write_entry(struct kv *kv, struct database *database, const struct e
     record.use = use_at_beginning(database, entry);
     if (string.size > STRING_PIECE_BYTES)
         record.value.bytes.size = 0;
-    if ((checkpoint->is_increment && !buffer_append(out, &(uint8_t){CHANGES_ENTRY}, 1)) || !kv_record_write(&record, out)) {
+    if ((checkpoint->is_increment && !buffer_append(out, &(uint8_t){CHANGES_ENTRY}, 1)) ||
+        !kv_record_write(&record, out)) {
         out->size = begin;
         return false;
     }

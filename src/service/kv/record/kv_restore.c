@@ -200,7 +200,8 @@ static bool take_item_head(struct kv *kv)
     struct kv_restore *restore = &kv->restore;
     uint64_t size = kv_record_item_size(restore->head) - RECORD_ITEM_HEAD_SIZE;
     if (restore->stage == RESTORE_INCREMENT && load_u32(restore->head) == CHECKPOINT_RUN)
-        return wait_for(kv, restore->head + RECORD_ITEM_HEAD_SIZE, CHECKPOINT_RUN_SIZE - RECORD_ITEM_HEAD_SIZE, take_run);
+        return wait_for(kv, restore->head + RECORD_ITEM_HEAD_SIZE, CHECKPOINT_RUN_SIZE - RECORD_ITEM_HEAD_SIZE,
+                        take_run);
     if (is_merging(restore) && restore->base_rank < present_run(restore).base_rank) {
         restore->base_rank++;
         return wait_for(kv, NULL, size, next_item);

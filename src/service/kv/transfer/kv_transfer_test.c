@@ -188,7 +188,8 @@ static void copy(bool first_pass)
             continue;
         assert_true(piece.size <= run.piece_size);
         bool begins_frame = run.slice.verb == 0 && piece.size > ARGUMENT_HEADER_SIZE;
-        if (begins_frame && piece.data[ARGUMENT_HEADER_SIZE] != FRAME_GONE && piece.data[ARGUMENT_HEADER_SIZE] != FRAME_FOUNDED)
+        if (begins_frame && piece.data[ARGUMENT_HEADER_SIZE] != FRAME_GONE &&
+            piece.data[ARGUMENT_HEADER_SIZE] != FRAME_FOUNDED)
             assert_int_equal(frame_form(piece.data[ARGUMENT_HEADER_SIZE]) == RECORD_FORM, run.level >= LEVEL_RECORDS);
         run.slice.verb = result == OUTFLOW_FRAGMENT;
         run.slice.digest = crc32c((uint32_t)run.slice.digest, piece.data, piece.size);

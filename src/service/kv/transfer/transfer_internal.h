@@ -53,7 +53,9 @@ enum frame_kind {
 
 static inline enum kv_record_form frame_form(unsigned kind)
 {
-    return kind >= FRAME_ITEMS ? RECORD_FORM : kind == FRAME_OLD_LOCK ? RECORD_FORM_OF_OLD_LOCK : RECORD_FORM_OF_OLD_ENTRY;
+    return kind >= FRAME_ITEMS      ? RECORD_FORM
+           : kind == FRAME_OLD_LOCK ? RECORD_FORM_OF_OLD_LOCK
+                                    : RECORD_FORM_OF_OLD_ENTRY;
 }
 
 enum { SLICE_PATIENCE_MS = 1000 };

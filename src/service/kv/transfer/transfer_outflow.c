@@ -261,10 +261,11 @@ static void write_row(struct kv *kv, size_t size)
     for (struct item item; bytes < size && items_next(&cursor, &item);)
         bytes += RECORD_ITEM_HEAD_SIZE + item.key.size + item.value.size;
     bool is_last = cursor.rank == items_count(&flow->row);
-    const struct span head = is_last ? buffer_span(&flow->head) : span_of(&(uint8_t){upgrade_frame(kv, FRAME_ITEMS)}, 1);
+    const struct span head = is_last ? buffer_span(&flow->head)
+                                     : span_of(&(uint8_t){upgrade_frame(kv, FRAME_ITEMS)}, 1);
     size_t place = begin_frame(flow, head);
     flow->has_failed |= !kv_record_write_piece(&(struct kv_record_value){.row = flow->row}, frame_form(head.data[0]),
-                                            &flow->at, cursor.rank, bytes, &flow->frames);
+                                               &flow->at, cursor.rank, bytes, &flow->frames);
     end_frame(flow, place);
     if (is_last)
         items_clear(&flow->row);

@@ -60,7 +60,8 @@ static bool stage_once(struct kv *kv, struct kv_record *record)
 {
     uint8_t bytes[ONCE_NAME_SIZE_MAX];
     stage_drop_own(kv, record->key);
-    struct span here = once_record_place(kv, record->key, &record->value.row, (enum kv_encoding)record->encoding, bytes);
+    struct span here = once_record_place(kv, record->key, &record->value.row, (enum kv_encoding)record->encoding,
+                                         bytes);
     if (here.size == 0)
         return false;
     struct spot spot = kv_store_find(kv, KV_OWN, here);
