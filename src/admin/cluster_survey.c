@@ -153,12 +153,9 @@ static const char *main_cluster(const struct visits *visits)
     return best;
 }
 
-static void insert_in_order(json_t *nodes, json_t *node)
+static bool has_lower_id(const json_t *node, const json_t *other)
 {
-    size_t place = json_array_size(nodes);
-    while (place > 0 && id_of(json_array_get(nodes, place - 1)) > id_of(node))
-        place--;
-    json_array_insert_new(nodes, place, node);
+    return id_of(node) < id_of(other);
 }
 
 /* The client address of a node, from any node that knows it; "": none does. */
@@ -174,7 +171,8 @@ static const char *address_of(const json_t *nodes, uint32_t id)
 
 static json_t *silent_node(uint32_t id, const char *address, bool gateway, const char *why)
 {
-    return json_pack("{s:f, s:s, s:b, s:s}", "node", (double)id, "address", address, "gateway", gateway, "silent", why);
+    return json_pack("{s:f, s:s, s:b, s:s}", FIGURE_NAME(.node), (double)id, FIGURE_NAME(.address), address,
+                     FIGURE_NAME(.gateway), gateway, FIGURE_NAME(.silent), why);
 }
 
 static json_t *foreign_node(uint32_t id, json_t *foreign)
@@ -263,11 +261,14 @@ static json_t *assemble(const struct visits *visits)
     json_t *nodes = json_array();
     EACH_VISIT (visit, visits)
         if (visit->node != NULL && answer_of(visits, id_of(visit->node), cluster) == visit->node)
-            insert_in_order(nodes, json_incref(visit->node));
+            insert_in_order(nodes, visit->node, has_lower_id, SIZE_MAX);
     const json_t *peers = figure_at(best_informed(visits, cluster), .peers);
     FOR_EACH (peer, peers)
-        if (json_array_size(nodes) < CLUSTER_NODES_MAX && figure_find(nodes, .node, id_of(peer)) == NULL)
-            insert_in_order(nodes, missing_node(visits, nodes, peer, cluster));
+        if (json_array_size(nodes) < CLUSTER_NODES_MAX && figure_find(nodes, .node, id_of(peer)) == NULL) {
+            json_t *missing = missing_node(visits, nodes, peer, cluster);
+            insert_in_order(nodes, missing, has_lower_id, SIZE_MAX);
+            json_decref(missing);
+        }
     EACH_VISIT (visit, visits)
         if (visit->node != NULL && !belongs_to(visit->node, cluster) && !lists_foreign(nodes, visit->node) &&
             json_array_size(nodes) < CLUSTER_NODES_MAX)

@@ -94,6 +94,16 @@ json_t *figure_element(const json_t *array, struct figure figure, uint32_t id)
     return NULL;
 }
 
+void insert_in_order(json_t *array, json_t *item, bool (*precedes)(const json_t *item, const json_t *other),
+                     size_t count_max)
+{
+    size_t place = json_array_size(array);
+    while (place > 0 && precedes(item, json_array_get(array, place - 1)))
+        place--;
+    json_array_insert(array, place, item);
+    json_array_remove(array, count_max);
+}
+
 /* Does a character begin here that reorders the text behind it, or breaks its line? Those are U+061C, U+200E, U+200F,
  * U+2028 to U+202E, and U+2066 to U+2069. Returns its size, or 0. */
 static size_t layout_mark_size(const uint8_t *at, size_t size)
@@ -130,6 +140,11 @@ json_t *printable(const char *bytes, size_t size)
 {
     json_t *string = escaped((const uint8_t *)bytes, size, false);
     return string != NULL ? string : escaped((const uint8_t *)bytes, size, true);
+}
+
+json_t *printable_text(const char *text)
+{
+    return printable(text, strlen(text));
 }
 
 struct phrase phrase_of(const char *format, ...)

@@ -47,9 +47,14 @@ json_t *figure_element(const json_t *array, struct figure figure, uint32_t id);
     for (size_t item##_place = 0; item##_place < json_array_size(array); item##_place++)                               \
         for (json_t *item = json_array_get(array, item##_place); item != NULL; item = NULL)
 
+/* Inserts the item before the last elements that it `precedes`, and keeps at most `count_max` elements. */
+void insert_in_order(json_t *array, json_t *item, bool (*precedes)(const json_t *item, const json_t *other),
+                     size_t count_max);
+
 /* Any bytes as a string that a terminal can show. Control characters, marks that change the direction of the text,
  * and what is no UTF-8 become \xHH. */
 json_t *printable(const char *bytes, size_t size);
+json_t *printable_text(const char *text);
 
 /* A text that is built piece by piece. What does not fit is left out. */
 struct phrase {

@@ -67,10 +67,11 @@ json_t *large_slots_find(const struct shard_client *client)
     for (int slot = 0; is_measured && slot < SLOT_COUNT; slot++) {
         const struct slot_size *at = &slots[slot];
         if (at->bytes > room)
-            json_array_append_new(found, json_pack("{s:i, s:I, s:o, s:I, s:I, s:b}", "slot", slot, "bytes",
-                                                   (json_int_t)at->bytes, "key", printable(at->key, at->key_size),
-                                                   "key_bytes", (json_int_t)at->key_bytes, "room", (json_int_t)room,
-                                                   "stops_split", all_nodes_get_all_shards(status)));
+            json_array_append_new(found, json_pack("{s:i, s:I, s:o, s:I, s:I, s:b}", FIGURE_NAME(.slot), slot,
+                                                   FIGURE_NAME(.bytes), (json_int_t)at->bytes, FIGURE_NAME(.key),
+                                                   printable(at->key, at->key_size), FIGURE_NAME(.key_bytes),
+                                                   (json_int_t)at->key_bytes, FIGURE_NAME(.room), (json_int_t)room,
+                                                   FIGURE_NAME(.stops_split), all_nodes_get_all_shards(status)));
     }
     free(slots);
     json_decref(status);

@@ -81,9 +81,9 @@ static void read_usage(const json_t *nodes, struct usage *usage)
 
 static void decide(json_t *plan, struct candidate candidate, bool together, struct phrase why)
 {
-    json_array_append_new(plan, json_pack("{s:s, s:I, s:b, s:o}", "prefix", candidate.prefix, "script_runs",
-                                          (json_int_t)candidate.runs, "together", together, "why",
-                                          printable(why.text, strlen(why.text))));
+    json_array_append_new(plan, json_pack("{s:s, s:I, s:b, s:o}", FIGURE_NAME(.prefix), candidate.prefix,
+                                          FIGURE_NAME(.script_runs), (json_int_t)candidate.runs, FIGURE_NAME(.together),
+                                          together, FIGURE_NAME(.why), printable_text(why.text)));
 }
 
 static bool is_covered(const json_t *plan, const struct usage *usage, const char *prefix)
@@ -219,8 +219,8 @@ json_t *prefix_size_of(const struct shard_client *client, const char *prefix)
     if (survey(client, &nodes, why) == CLUSTER_OK)
         read_usage(nodes, &usage);
     if (usage.address != NULL && prefix_sizes_measure(usage.address, &size, 1, INFINITY, why))
-        answer = json_pack("{s:o, s:I, s:I, s:I}", "prefix", printable(prefix, strlen(prefix)), "keys",
-                           (json_int_t)size.keys, "bytes", (json_int_t)size.bytes, "all_bytes",
+        answer = json_pack("{s:o, s:I, s:I, s:I}", FIGURE_NAME(.prefix), printable_text(prefix), FIGURE_NAME(.keys),
+                           (json_int_t)size.keys, FIGURE_NAME(.bytes), (json_int_t)size.bytes, FIGURE_NAME(.all_bytes),
                            (json_int_t)fmax(usage.bytes, size.bytes));
     else
         fprintf(stderr, "lockstep %s: the keys could not be measured: %s\n", client->command, why);

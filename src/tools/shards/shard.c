@@ -43,7 +43,7 @@ static int print_nodes(const json_t *list)
 
 static void print_prefix(const char *label, const char *prefix)
 {
-    json_t *shown = printable(prefix, strlen(prefix));
+    json_t *shown = printable_text(prefix);
     printf("%s%s", label, json_is_string(shown) ? json_string_value(shown) : "?");
     json_decref(shown);
 }
@@ -225,10 +225,10 @@ static bool split(struct wish *wish, const char *name)
         return false;
     json_t *plan = may_be_first && !wish->no_together ? prefix_plan_make(client, shards) : json_array();
     if (wish->dry_run)
-        return print_reply(
-            wish,
-            json_pack("{s:o, s:o, s:o}", "prefixes", plan, "large_slots", large_slots_find(client), "steps", steps),
-            print_split);
+        return print_reply(wish,
+                           json_pack("{s:o, s:o, s:o}", FIGURE_NAME(.prefixes), plan, FIGURE_NAME(.large_slots),
+                                     large_slots_find(client), FIGURE_NAME(.steps), steps),
+                           print_split);
     bool is_stored = (name != NULL ? shard_tell_once : shard_tell)(client, words);
     if (is_stored) {
         prefix_plan_carry_out(client, plan);

@@ -45,10 +45,11 @@ json_t *finding_add(const struct exam *exam, enum finding finding, uint32_t node
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
     const char *end = strrchr(text, '\n'), *advice = end != NULL ? end + 1 : "";
-    json_t *made = json_pack("{s:s, s:s, s:s, s:I, s:o, s:o, s:[], s:{}}", "name", declared[finding].name, "kind",
-                             declared[finding].name, "severity", declared[finding].severity, "node", (json_int_t)node,
-                             "what", printable(text, end != NULL ? (size_t)(end - text) : strlen(text)), "advice",
-                             printable(advice, strlen(advice)), "remedies", "variables");
+    json_t *made = json_pack("{s:s, s:s, s:s, s:I, s:o, s:o, s:[], s:{}}", FIGURE_NAME(.name), declared[finding].name,
+                             "kind", declared[finding].name, FIGURE_NAME(.severity), declared[finding].severity,
+                             FIGURE_NAME(.node), (json_int_t)node, FIGURE_NAME(.what),
+                             printable(text, end != NULL ? (size_t)(end - text) : strlen(text)), FIGURE_NAME(.advice),
+                             printable_text(advice), FIGURE_NAME(.remedies), FIGURE_NAME(.variables));
     return json_array_append_new(exam->found, made) == 0 ? made : NULL;
 }
 

@@ -191,9 +191,11 @@ static json_t *with_silent_shards(const struct exam *exam)
             silent &= node != NULL && !survey_answered(node);
         }
         if (silent && figure_find(groups, .group, figure_id(shard, .group)) == NULL)
-            json_array_append_new(groups, json_pack("{s:O, s:O, s:s, s:O, s:I}", "group", figure_at(shard, .group),
-                                                    "name", figure_at(shard, .name), "protocol", protocol, "member_ids",
-                                                    members, "members", (json_int_t)json_array_size(members)));
+            json_array_append_new(groups,
+                                  json_pack("{s:O, s:O, s:s, s:O, s:I}", FIGURE_NAME(.group), figure_at(shard, .group),
+                                            FIGURE_NAME(.name), figure_at(shard, .name), FIGURE_NAME(.protocol),
+                                            protocol, FIGURE_NAME(.member_ids), members, FIGURE_NAME(.members),
+                                            (json_int_t)json_array_size(members)));
     }
     json_decref(shards);
     return groups;

@@ -58,7 +58,7 @@ static void add_member(json_t *rows, const json_t *node, const json_t *balancer)
         {},
     };
     json_t *row = add_row(rows, node, picks);
-    figure_set(row, .role, printable(role_of(node), strlen(role_of(node))));
+    figure_set(row, .role, printable_text(role_of(node)));
     json_object_set_new(row, "up", json_boolean(survey_finds_up(node)));
     figure_set(
         row, .drain,
@@ -164,14 +164,9 @@ static void add_doubts(json_t *rows, const json_t *node)
     }
 }
 
-/* The latest first. */
-static void add_slow(json_t *rows, json_t *command)
+static bool is_later(const json_t *command, const json_t *other)
 {
-    size_t place = 0;
-    while (figure(json_array_get(rows, place), .time_s) >= figure(command, .time_s))
-        place++;
-    json_array_insert(rows, place, command);
-    json_array_remove(rows, SLOW_MAX);
+    return figure(command, .time_s) > figure(other, .time_s);
 }
 
 /* The queue whose messages have waited longest comes first, then the one with more dead letters. */
@@ -199,11 +194,7 @@ static void add_queues(json_t *rows, json_t *seen, const json_t *node)
         if (json_object_get(seen, name.text) != NULL)
             continue;
         json_object_set_new_nocheck(seen, name.text, json_true());
-        size_t place = json_array_size(rows);
-        while (place > 0 && is_more_urgent(queue, json_array_get(rows, place - 1)))
-            place--;
-        json_array_insert(rows, place, queue);
-        json_array_remove(rows, QUEUES_MAX);
+        insert_in_order(rows, queue, is_more_urgent, QUEUES_MAX);
     }
 }
 
@@ -259,7 +250,7 @@ json_t *overview_of(const json_t *nodes)
         add_member(members, node, balancer);
         add_doubts(doubts, node);
         FOR_EACH (command, figure_list(node, .slow))
-            add_slow(slow, command);
+            insert_in_order(slow, command, is_later, SLOW_MAX);
         if (figure_holds(node, .gateway))
             continue;
         FOR_EACH (group, figure_list(node, .groups))
@@ -270,7 +261,7 @@ json_t *overview_of(const json_t *nodes)
                 add_link(links, node, peer);
     }
     json_t *overview = json_object();
-    figure_set(overview, .cluster, printable(cluster, strlen(cluster)));
+    figure_set(overview, .cluster, printable_text(cluster));
     figure_set(overview, .findings, findings_of(nodes));
     figure_set(overview, .overview->members, members);
     figure_set(overview, .groups, groups);

@@ -40,7 +40,7 @@ void remedy_begin(struct advice advice, const char *when, ...)
     vsnprintf(text, sizeof text, when, arguments);
     va_end(arguments);
     json_array_append_new(figure_at(advice.finding, .remedies),
-                          json_pack("{s:o, s:[]}", "when", printable(text, strlen(text)), "steps"));
+                          json_pack("{s:o, s:[]}", FIGURE_NAME(.when), printable_text(text), FIGURE_NAME(.steps)));
 }
 
 static json_t *last_remedy(struct advice advice)
@@ -63,8 +63,9 @@ void remedy_step(struct advice advice, uint32_t node, const char *command, ...)
     va_start(arguments, command);
     vsnprintf(text, sizeof text, command, arguments);
     va_end(arguments);
-    json_array_append_new(figure_at(last_remedy(advice), .steps),
-                          json_pack("{s:I, s:o}", "node", (json_int_t)node, "command", printable(text, strlen(text))));
+    json_array_append_new(
+        figure_at(last_remedy(advice), .steps),
+        json_pack("{s:I, s:o}", FIGURE_NAME(.node), (json_int_t)node, FIGURE_NAME(.command), printable_text(text)));
     for (size_t i = 0; i < sizeof variables / sizeof variables[0]; i++)
         if (strstr(text, phrase_of("$%s", variables[i].name).text) != NULL ||
             strstr(text, phrase_of("${%s", variables[i].name).text) != NULL)

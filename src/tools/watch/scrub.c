@@ -99,8 +99,9 @@ static void note_report(struct scrubbing *run, const json_t *report, bool is_ear
     FOR_EACH (known, run->found)
         if (strcmp(figure_text(known, .text), text) == 0 && figure_holds(known, .earlier) == is_earlier)
             return;
-    json_array_append_new(run->found, json_pack("{s:s,s:i,s:s,s:b}", "news", news, "node",
-                                                (int)figure_id(report, .node), "text", text, "earlier", is_earlier));
+    json_array_append_new(run->found, json_pack("{s:s,s:i,s:s,s:b}", FIGURE_NAME(.news), news, FIGURE_NAME(.node),
+                                                (int)figure_id(report, .node), FIGURE_NAME(.text), text,
+                                                FIGURE_NAME(.earlier), is_earlier));
     run->has_refilled |= !is_earlier && (strcmp(news, "differs") == 0 || strcmp(news, "refilled") == 0);
     if (!run->wish.target.json)
         printf("%s%s\n", is_earlier ? "earlier: " : "", text);
@@ -249,12 +250,15 @@ static json_t *rows_of(const struct scrubbing *run)
     json_t *rows = json_array();
     FOR_EACH (node, run->nodes)
         if (scrubs(node))
-            json_array_append_new(
-                rows, json_pack("{s:i,s:I,s:I,s:I,s:I}", "node", (int)figure_id(node, .node), "read_files",
-                                (json_int_t)growth(run, node, FIGURE(.scrub.read_files)), "read_bytes",
-                                (json_int_t)growth(run, node, FIGURE(.scrub.read_bytes)), "compared_groups",
-                                (json_int_t)growth(run, node, FIGURE(.scrub.compared_groups)), "compared_bytes",
-                                (json_int_t)growth(run, node, FIGURE(.scrub.compared_bytes))));
+            json_array_append_new(rows, json_pack("{s:i,s:I,s:I,s:I,s:I}", FIGURE_NAME(.node),
+                                                  (int)figure_id(node, .node), FIGURE_NAME(.scrub_row->read_files),
+                                                  (json_int_t)growth(run, node, FIGURE(.scrub.read_files)),
+                                                  FIGURE_NAME(.scrub_row->read_bytes),
+                                                  (json_int_t)growth(run, node, FIGURE(.scrub.read_bytes)),
+                                                  FIGURE_NAME(.scrub_row->compared_groups),
+                                                  (json_int_t)growth(run, node, FIGURE(.scrub.compared_groups)),
+                                                  FIGURE_NAME(.scrub_row->compared_bytes),
+                                                  (json_int_t)growth(run, node, FIGURE(.scrub.compared_bytes))));
     return rows;
 }
 
@@ -280,7 +284,8 @@ static int conclude(struct scrubbing *run)
     FOR_EACH (report, run->found)
         has_found |= !figure_holds(report, .earlier);
     int status = json_array_size(run->problems) > 0 ? CLI_FAILED : has_found ? SCRUB_MENDED : CLI_OK;
-    json_t *result = json_pack("{s:o,s:O,s:O}", "nodes", rows_of(run), "found", run->found, "problems", run->problems);
+    json_t *result = json_pack("{s:o,s:O,s:O}", FIGURE_NAME(.nodes), rows_of(run), "found", run->found, "problems",
+                               run->problems);
     if (run->wish.target.json) {
         json_dumpf(result, stdout, JSON_INDENT(2));
         putchar('\n');

@@ -104,16 +104,15 @@ static json_t *row_of(const json_t *nodes, const json_t *shard)
                                      FIGURE(.bytes), FIGURE(.ops),        FIGURE(.receiver)};
     uint32_t leader = figure_holds(shard, .leader) ? leader_of(nodes, shard) : 0;
     json_t *unfit = unfit_members(nodes, shard);
-    const char *name = figure_text(shard, .name), *state = leader != 0 ? state_of(nodes, shard, unfit) : "leaderless";
-    json_t *row = json_pack("{s:o, s:o, s:o, s:o}", "name", printable(name, strlen(name)), "state",
-                            printable(state, strlen(state)), "members",
-                            integers_of(figure_at(shard, .shard_row->members)), "moving",
-                            integers_of(figure_at(shard, .moving)));
+    json_t *row = json_object();
+    figure_set(row, .name, printable_text(figure_text(shard, .name)));
+    figure_set(row, .state, printable_text(leader != 0 ? state_of(nodes, shard, unfit) : "leaderless"));
+    figure_set(row, .shard_row->members, integers_of(figure_list(shard, .shard_row->members)));
+    figure_set(row, .moving, integers_of(figure_list(shard, .moving)));
     figure_set(row, .leader, json_integer(leader));
     json_object_set_new(row, "replicas", replicas_of(nodes, shard));
     json_object_set_new(row, "unfit", unfit);
-    const char *prefix = figure_text(shard, .prefix);
-    figure_set(row, .prefix, printable(prefix, strlen(prefix)));
+    figure_set(row, .prefix, printable_text(figure_text(shard, .prefix)));
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
         copy_number(row, shard, numbers[i]);
     return row;
@@ -153,8 +152,8 @@ json_t *shard_balancer_of(const json_t *nodes)
         /* The balancer's view stands still while `default` has no quorum. */
         if (strcmp(state, "up") == 0 && is_silent(nodes, figure_id(node, .node)))
             state = "no answer";
-        json_t *row = json_pack("{s:o, s:o}", "zone", printable(zone, strlen(zone)), "state",
-                                printable(state, strlen(state)));
+        json_t *row = json_pack("{s:o, s:o}", FIGURE_NAME(.zone), printable_text(zone), FIGURE_NAME(.state),
+                                printable_text(state));
         copy_number(row, node, FIGURE(.node));
         copy_number(row, node, FIGURE(.bytes));
         copy_number(row, node, FIGURE(.capacity));
@@ -168,8 +167,9 @@ json_t *shard_balancer_of(const json_t *nodes)
         const json_t *first = figure_find(figure_list(node, .groups), .group, 0);
         is_stale &= !figure_holds(first, .leader) || figure_at(first, .read_failure) != NULL;
     }
-    return json_pack("{s:b, s:b, s:I, s:o}", "automatic", figure_holds(best, .balancer.automatic), "stale", is_stale,
-                     "copies", (json_int_t)figure_id(best, .balancer.copies), "nodes", rows);
+    return json_pack("{s:b, s:b, s:I, s:o}", FIGURE_NAME(.automatic), figure_holds(best, .balancer.automatic),
+                     FIGURE_NAME(.balancer.stale), is_stale, FIGURE_NAME(.copies),
+                     (json_int_t)figure_id(best, .balancer.copies), FIGURE_NAME(.nodes), rows);
 }
 
 /* Where not all rows fit, those that are not `ok` come first, and then the busiest. */
@@ -182,14 +182,11 @@ static bool matters_more(const json_t *row, const json_t *other)
 
 static json_t *chosen_rows(const json_t *rows, size_t rows_max)
 {
+    if (json_array_size(rows) <= rows_max)
+        return json_incref((json_t *)rows);
     json_t *chosen = json_array();
-    FOR_EACH (row, rows) {
-        size_t place = json_array_size(chosen);
-        while (json_array_size(rows) > rows_max && place > 0 && matters_more(row, json_array_get(chosen, place - 1)))
-            place--;
-        json_array_insert(chosen, place, row);
-        json_array_remove(chosen, rows_max);
-    }
+    FOR_EACH (row, rows)
+        insert_in_order(chosen, row, matters_more, rows_max);
     return chosen;
 }
 

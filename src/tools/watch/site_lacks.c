@@ -38,8 +38,8 @@ json_t *site_lacks_of(const json_t *nodes, const json_t *replica)
         long long lag_ms = least_lag_ms(nodes, site, shard);
         const char *name = figure_text(shard, .name);
         if (lag_ms < 0 || lag_ms > CURRENT_MS)
-            json_array_append_new(lacks, json_pack("{s:o, s:o*}", "name", printable(name, strlen(name)), "lag_ms",
-                                                   lag_ms >= 0 ? json_integer(lag_ms) : NULL));
+            json_array_append_new(lacks, json_pack("{s:o, s:o*}", FIGURE_NAME(.name), printable_text(name),
+                                                   FIGURE_NAME(.lag_ms), lag_ms >= 0 ? json_integer(lag_ms) : NULL));
     }
     return lacks;
 }

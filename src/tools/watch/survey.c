@@ -30,10 +30,11 @@ static json_t *slow_commands(const struct resp_value *log, uint32_t node)
     for (size_t i = 0; i < log->count; i++) {
         const struct resp_value *fields = log->items[i].items;
         if (log->items[i].count >= 5 && fields[3].count > 0)
-            json_array_append_new(slow, json_pack("{s:I, s:I, s:I, s:o, s:o}", "node", (json_int_t)node, "time_s",
-                                                  (json_int_t)fields[1].integer, "took_us",
-                                                  (json_int_t)fields[2].integer, "command", words_joined(&fields[3]),
-                                                  "client", printable(fields[4].text, fields[4].size)));
+            json_array_append_new(slow, json_pack("{s:I, s:I, s:I, s:o, s:o}", FIGURE_NAME(.node), (json_int_t)node,
+                                                  FIGURE_NAME(.time_s), (json_int_t)fields[1].integer,
+                                                  FIGURE_NAME(.took_us), (json_int_t)fields[2].integer,
+                                                  FIGURE_NAME(.command), words_joined(&fields[3]), FIGURE_NAME(.client),
+                                                  printable(fields[4].text, fields[4].size)));
     }
     return slow;
 }
@@ -46,7 +47,7 @@ static json_t *queues_listed(const struct resp_value *list)
         const struct resp_value *parts = list->items[i].items;
         if (list->items[i].count != 3)
             continue;
-        json_t *queue = json_pack("{s:I, s:o}", "db", (json_int_t)parts[0].integer, "key",
+        json_t *queue = json_pack("{s:I, s:o}", FIGURE_NAME(.db), (json_int_t)parts[0].integer, FIGURE_NAME(.key),
                                   printable(parts[1].text, parts[1].size));
         for (size_t at = 0; at + 1 < parts[2].count; at += 2)
             json_object_set_new(queue, parts[2].items[at].text, json_integer(parts[2].items[at + 1].integer));

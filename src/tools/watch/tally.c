@@ -24,7 +24,7 @@ struct phrase tally_groups(const json_t *groups)
     phrase_add(&phrase, "group%s", count == 1 ? "" : "s");
     for (size_t i = 0; i < count && i < NAMED_MAX; i++) {
         const char *raw = figure_text(json_array_get(groups, i), .name);
-        json_t *name = printable(raw, strlen(raw));
+        json_t *name = printable_text(raw);
         phrase_add(&phrase, "%s%s", word_before(i, count), json_string_value(name));
         json_decref(name);
     }

@@ -261,9 +261,10 @@ static json_t *survey_again(json_t *nodes)
                 continue;
             enum cluster_outcome outcome = cluster_survey(login, address, survey_node, &fresh, why);
             if (outcome != CLUSTER_OK)
-                json_array_append_new(silent, json_pack("{s:O, s:s, s:o, s:b}", "node", figure_at(node, .node),
-                                                        "address", address, "silent", printable(why, strlen(why)),
-                                                        "refuses", cluster_refuses(outcome)));
+                json_array_append_new(silent,
+                                      json_pack("{s:O, s:s, s:o, s:b}", FIGURE_NAME(.node), figure_at(node, .node),
+                                                FIGURE_NAME(.address), address, FIGURE_NAME(.silent),
+                                                printable_text(why), FIGURE_NAME(.refuses), cluster_refuses(outcome)));
         }
     json_decref(nodes);
     if (fresh == NULL)
