@@ -16,8 +16,8 @@
     PART(cluster)     /* what clients of Redis Cluster are told */ \
     PART(groups)      /* GROUP.…, and commands that concern all groups */ \
     PART(shards)      /* SHARD.…, and what shards must be asked or told first */ \
-    PART(consistency) /* reads that this node answers from its own copy */ \
     PART(block)       /* commands that wait for a key */ \
+    PART(consistency) /* reads that this node answers from its own copy */ \
     PART(tx)          /* transactions that stay open or span groups */ \
     PART(multi)       /* MULTI, WATCH and WAIT */ \
     PART(config)      /* CONFIG */ \

@@ -14,6 +14,16 @@ static bool is_idle(const struct front *front)
     return list_is_empty(&lookouts_of(front)->due);
 }
 
+static bool attends_op(const struct command_spec *spec)
+{
+    return (spec->flags & CMD_BLOCKING) != 0;
+}
+
+static enum front_outcome divert(struct front_call *call)
+{
+    return attends_op(call->spec) && front_may_block(call, call->group) ? front_block(call, call->group) : FRONT_PASSED;
+}
+
 const struct front_part block_front_part = {
     .name = "block",
     .front_size = sizeof(struct lookouts),
@@ -24,4 +34,6 @@ const struct front_part block_front_part = {
     .next_ns = lookouts_next_ns,
     .is_idle = is_idle,
     .on_connection[CONNECTION_FREED] = span_wait_free,
+    .attends_op = attends_op,
+    .gate[GATE_DIVERT] = divert,
 };

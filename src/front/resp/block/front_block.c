@@ -10,21 +10,6 @@
 #include "front/resp/core/front_text.h"
 #include "service/kv/limits/kv_room.h"
 
-/* XREAD and XREADGROUP wait only with the option BLOCK. A name that looks like it costs a tie, no more. */
-static bool asks_to_wait(const struct front_call *call)
-{
-    bool asks = (call->spec->key_flags & KEYS_AFTER_STREAMS) == 0;
-    for (uint32_t place = 1; !asks && place < call->words.count; place++)
-        asks = front_same(call_argument(call, place), "block");
-    return asks;
-}
-
-bool front_may_block(const struct front_call *call, uint32_t group)
-{
-    return !call->connection->shared && asks_to_wait(call) && node_speaks(call->front->node, group) &&
-           front_encoded_size(&call->words, 1) + NODE_TIED_EXTRA_SIZE <= call->front->access.command_bytes_max;
-}
-
 /* Nothing is set aside for the answer of a command that may wait, since any number of clients may wait for long. What a
  * pop takes only moves from the data to the output, so it gets the largest room within the limit. So does XREAD, whose
  * answer may be dropped. But many groups of consumers can take the same entries, so XREADGROUP gets little. A waiter

@@ -100,6 +100,16 @@ static int64_t look_ns(const struct front *front)
                             front->writes_paused_ns != 0 ? front->writes_paused_ns : INT64_MAX);
 }
 
+static bool attends_all(const struct front *front)
+{
+    return front->writes_paused_ns != 0;
+}
+
+static void check_memory(struct connection *connection)
+{
+    limits_check_memory(connection->front);
+}
+
 const struct front_part clients_front_part = {
     .name = "clients",
     .front_size = sizeof(struct clients_state),
@@ -110,5 +120,7 @@ const struct front_part clients_front_part = {
     .is_idle = is_idle,
     .look_ns = look_ns,
     .on_connection[CONNECTION_FREED] = free_wishes,
-    .admit = admit,
+    .gate[GATE_ADMIT] = admit,
+    .attends_all = attends_all,
+    .on_connection[CONNECTION_RECEIVED] = check_memory,
 };

@@ -19,7 +19,13 @@ static enum front_outcome admit(struct front_call *call)
     return front_refuse_value(call);
 }
 
+static bool attends_connection(const struct connection *connection)
+{
+    return (connection->lacks & LACKS_DATABASE) != 0;
+}
+
 const struct front_part database_front_part = {
     .name = "database",
-    .admit = admit,
+    .gate[GATE_ADMIT] = admit,
+    .attends_connection = attends_connection,
 };

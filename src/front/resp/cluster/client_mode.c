@@ -15,17 +15,9 @@ void cluster_accept(struct connection *connection)
         struct span host, port;
         uint64_t number;
         front_split_address(span_string(connection->local), &host, &port);
-        cluster_client_of(connection)->at_cluster_port = front_number(port, &number) && number == cluster_port;
+        connection->at_cluster_port = front_number(port, &number) && number == cluster_port;
     }
     cluster_review(connection);
-}
-
-enum client_mode cluster_mode_of(const struct connection *connection)
-{
-    enum client_mode mode = cluster_client_of(connection)->at_cluster_port ? CLIENT_MODE_CLUSTER
-                                                                           : connection->front->options.client_mode;
-    bool stands_alone = connection->of_route || (mode == CLIENT_MODE_BOTH && connection->caller.db != 0);
-    return stands_alone ? CLIENT_MODE_STANDALONE : mode;
 }
 
 const char *cluster_mode_word(const struct connection *connection)

@@ -20,8 +20,6 @@
 
 /* Notes which port a new connection came to. */
 void cluster_accept(struct connection *connection);
-/* The mode of its port, except that `both` becomes `standalone` while a database other than 0 is selected. */
-enum client_mode cluster_mode_of(const struct connection *connection);
 /* "cluster" or "standalone", for HELLO and redis_mode. */
 const char *cluster_mode_word(const struct connection *connection);
 /* Would CLUSTER NODES call this node a replica? Only in cluster mode. */
@@ -57,8 +55,6 @@ front_plain cluster_reply_no_keys;
 
 /* ---- a node's share, in a sharded cluster ---- */
 
-/* In cluster mode such a node behaves as one node of a Redis Cluster, and not as the whole database. */
-bool cluster_speaks_for_itself(const struct connection *connection);
 /* Is it a PUBSUB that cluster_own_channels must answer? */
 bool cluster_counts_own_channels(const struct front_call *call);
 front_control cluster_own_channels;

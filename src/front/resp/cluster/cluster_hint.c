@@ -53,13 +53,13 @@ static bool takes_node_for_replica(const struct connection *connection)
 void cluster_review(struct connection *connection)
 {
     if (takes_node_for_replica(connection) || cluster_shows_no_keys(connection))
-        connection->lacks |= LACKS_HINT;
+        connection_lack(connection, LACKS_HINT);
 }
 
 void cluster_note_failure(struct connection *connection)
 {
     if (cluster_mode_of(connection) == CLIENT_MODE_CLUSTER)
-        connection->lacks |= LACKS_HINT;
+        connection_lack(connection, LACKS_HINT);
 }
 
 void cluster_follow_leaders(struct front *front, int64_t since_ns)
@@ -69,7 +69,7 @@ void cluster_follow_leaders(struct front *front, int64_t since_ns)
         struct connection *connection = front->places[place].connection;
         if (connection != NULL && connection->created_ns <= changed_ns &&
             cluster_mode_of(connection) == CLIENT_MODE_CLUSTER)
-            connection->lacks |= LACKS_HINT;
+            connection_lack(connection, LACKS_HINT);
     }
 }
 

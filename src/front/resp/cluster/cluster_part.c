@@ -34,6 +34,30 @@ static bool is_idle(const struct front *front)
     return node_shard_leader_changed_ns(front->node) < front->now_ns;
 }
 
+static bool attends_connection(const struct connection *connection)
+{
+    return (connection->lacks & LACKS_HINT) != 0;
+}
+
+static enum front_outcome behind(struct front_call *call)
+{
+    if (cluster_scatter(call, call->group, front_goes_as_read(call->spec)))
+        return FRONT_BESIDE;
+    return call->connection->scatters ? front_stall(call->connection, STALL_BARRIER) : FRONT_PASSED;
+}
+
+static bool lifts_barrier(struct connection *connection, const struct command_spec *spec)
+{
+    return connection->scatters && stretch_suits(spec);
+}
+
+static bool note_failure(struct connection *connection, uint32_t sequence, const struct answer *answer)
+{
+    if (answer->kind != ANSWER_VALUE && connection_slot(connection, sequence)->kind != SLOT_WAIT)
+        cluster_note_failure(connection);
+    return false;
+}
+
 const struct front_part cluster_front_part = {
     .name = "cluster",
     .front_size = sizeof(struct cluster_front),
@@ -41,7 +65,11 @@ const struct front_part cluster_front_part = {
     .turn[PHASE_LOOKS] = turn,
     .is_idle = is_idle,
     .on_connection[CONNECTION_ACCEPTED] = cluster_accept,
-    .admit = admit,
-    .route = route,
-    .unknown = unknown,
+    .gate[GATE_ADMIT] = admit,
+    .gate[GATE_ROUTE] = route,
+    .gate[GATE_UNKNOWN] = unknown,
+    .attends_connection = attends_connection,
+    .gate[GATE_BEHIND] = behind,
+    .lifts_barrier = lifts_barrier,
+    .hear[ANSWER_LEAVES] = note_failure,
 };

@@ -7,7 +7,6 @@
  */
 #include "front/resp/cluster/cluster.h"
 #include "front/resp/core/front_trial.h"
-#include "front/resp/tx/tx.h"
 #include "node/shard/shard_leaders.h"
 
 /* The keys of a group or a shard with a prefix share their slots with those of the other shards. */

@@ -19,8 +19,7 @@ static inline struct cluster_front *cluster_of(const struct front *front)
 }
 
 struct cluster_client {
-    bool at_cluster_port : 1;
-    uint64_t bytes_at_last_key : 63; /* with LACKS_HINT: bytes_in at its last command that had a key, */
+    uint64_t bytes_at_last_key; /* with LACKS_HINT: bytes_in at its last command that had a key, */
     int64_t hinted_ns;               /* and the change among the nodes for which it last got a hint */
 };
 

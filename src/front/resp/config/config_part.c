@@ -22,5 +22,5 @@ static enum front_outcome route(struct front_call *call)
 const struct front_part config_front_part = {
     .name = "config",
     .front_size = sizeof(struct config_state),
-    .route = route,
+    .gate[GATE_ROUTE] = route,
 };

@@ -13,7 +13,6 @@ struct config_state {
     uint32_t settings_changed;                  /* by CONFIG SET: bits by the place of the parameter */
     uint32_t tls_changed;                       /* the same, of the settings of TLS */
     uint64_t idle_changed;                      /* the same, of config_idle */
-    char tls_address[288];                      /* for clients; "": none */
     char idle[FRONT_IDLE_MAX][FRONT_IDLE_SIZE]; /* values of config_idle; empty: not set */
     struct shared_settings heard, wished;       /* from `default`; by this node's options */
     uint64_t wished_places;                     /* bits: the names that those used */

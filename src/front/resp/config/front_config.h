@@ -21,11 +21,6 @@ extern const struct config_family config_tls;    /* the host's that change toget
 extern const struct config_family config_idle;   /* Redis' that are taken, and change nothing here */
 extern const struct config_family config_fixed;  /* Redis' that have one value here */
 
-/* A size as Redis reads it: digits and perhaps a unit (k, kb, m, mb, g, gb). */
-bool config_bytes_read(struct span text, uint64_t *out);
-/* A whole number of `unit_ns`, given as that or with a unit of time (us, ms, s, m, h). Here m is a minute. */
-bool config_time_read(struct span text, int64_t unit_ns, uint64_t *out);
-
 /* Adds the shared parameter of that place to a choice. */
 bool front_settings_choose(struct shared_settings *settings, uint32_t place, struct span value, char *why);
 /* Appends OP_CONFIGURE of those that are chosen. */

@@ -7,33 +7,6 @@
 #include "front/resp/config/config_state.h"
 #include "front/resp/config/front_config.h"
 #include "front/resp/core/front_text.h"
-#include "node/node_ports.h"
-
-/* ---- addresses ---- */
-
-void front_set_ports(struct front *front, uint32_t plain, uint32_t tls)
-{
-    front->options.tcp_port = plain;
-    node_address_with_port(front->options.client_address, tls, config_of(front)->tls_address,
-                           sizeof config_of(front)->tls_address);
-}
-
-void connection_set_tls(struct connection *connection)
-{
-    connection->tls = true;
-}
-
-struct span front_own_address(const struct connection *connection)
-{
-    const char *address = connection->tls ? config_of(connection->front)->tls_address
-                                          : connection->front->options.client_address;
-    return span_string(address != NULL ? address : "");
-}
-
-struct span front_peer_address(const struct connection *connection, const struct node_peer_status *peer)
-{
-    return connection->tls ? peer->tls_address : peer->plain_closed ? span_string("") : peer->client_address;
-}
 
 /* ---- CONFIG ---- */
 

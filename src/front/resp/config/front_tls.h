@@ -1,5 +1,4 @@
-/* What the front has to do with TLS, which is all the host's work: it passes CONFIG and INFO on, and tells a client
- * addresses of the kind by which it came. */
+/* What the front has to do with TLS, which is all the host's work: it passes CONFIG and INFO on. */
 #ifndef LOCKSTEP_FRONT_FRONT_TLS_H
 #define LOCKSTEP_FRONT_FRONT_TLS_H
 
@@ -39,9 +38,6 @@ void connection_set_tls(struct connection *connection);
 
 /* ---- within the front ---- */
 
-/* Where this client can reach this node, or a peer; empty: nowhere. */
-struct span front_own_address(const struct connection *connection);
-struct span front_peer_address(const struct connection *connection, const struct node_peer_status *peer);
 /* The part of a CONFIG SET that is about TLS. False: front->text has the error. */
 bool front_tls_configure(const struct front_call *call);
 struct front_tls_state front_tls_look(const struct front *front);

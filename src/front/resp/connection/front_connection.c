@@ -112,7 +112,7 @@ void front_select(struct front_call *call, struct buffer *reply)
 {
     const char *error = front_database_read(call_argument(call, 1), &call->connection->caller.db);
     if (error != NULL) {
-        call->connection->lacks |= LACKS_DATABASE;
+        connection_lack(call->connection, LACKS_DATABASE);
         (void)reply_error(reply, error);
     } else {
         call->connection->lacks &= (uint8_t)~LACKS_DATABASE;

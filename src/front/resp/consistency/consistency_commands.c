@@ -27,6 +27,7 @@ struct consistency consistency_of(const struct connection *connection)
 void consistency_review(struct connection *connection)
 {
     connection->consistency = (uint8_t)consistency_of(connection).kind;
+    connection_attend(connection, FRONT_PART_consistency);
 }
 
 /* READWRITE undoes only `eventual`, so that a library which sends it never weakens what its program has chosen. */

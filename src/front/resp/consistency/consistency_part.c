@@ -1,4 +1,5 @@
 /* Where the front calls the part `consistency` (core/part.h). */
+#include "front/resp/consistency/consistency.h"
 #include "front/resp/consistency/consistency_state.h"
 #include "front/resp/consistency/read_session.h"
 
@@ -40,6 +41,21 @@ static size_t session_bytes(const struct connection *connection)
     return read_session_memory(connection->session);
 }
 
+static enum front_outcome divert(struct front_call *call)
+{
+    enum front_outcome outcome;
+    bool may_take = call->spec->kind == COMMAND_READ && consistency_is_weak(call->connection);
+    return may_take && consistency_takes_read(call, call->group, &outcome) ? outcome : FRONT_PASSED;
+}
+
+static bool note_answer(struct connection *connection, uint32_t sequence, const struct answer *answer)
+{
+    (void)sequence;
+    if (read_session_tracks(connection, answer->group) && answer->source != SOURCE_NONE)
+        read_session_hear(connection, answer);
+    return false;
+}
+
 const struct front_part consistency_front_part = {
     .name = "consistency",
     .front_size = sizeof(struct local_reads),
@@ -50,4 +66,10 @@ const struct front_part consistency_front_part = {
     .is_idle = is_idle,
     .on_connection[CONNECTION_FREED] = free_session,
     .connection_bytes = session_bytes,
+    .attends_connection = consistency_is_weak,
+    .gate[GATE_DIVERT] = divert,
+    .foresee = consistency_read_ahead,
+    .reads_here = consistency_read_here,
+    .hear[ANSWER_ARRIVES] = note_answer,
+    .hear_ask = read_session_hear_ask,
 };

@@ -39,7 +39,7 @@ void consistency_read_ahead(struct connection *connection, struct span input)
     struct front *front = connection->front;
     struct span keys[SERVICE_FORESEEN];
     uint32_t count = 0;
-    while (count < SERVICE_FORESEEN && take_command(&input, &keys[count]))
+    while (consistency_is_weak(connection) && count < SERVICE_FORESEEN && take_command(&input, &keys[count]))
         count++;
     if (count < 2)
         return;

@@ -1,6 +1,6 @@
-/* Sizes and times with their units, as CONFIG SET reads them (front_config.h). */
+/* Sizes and times with their units, as CONFIG SET reads them (front_text.h). */
 #include "base/time.h"
-#include "front/resp/config/front_config.h"
+#include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
 
 enum { MIB = 1 << 20 };

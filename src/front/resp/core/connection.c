@@ -25,9 +25,8 @@ enum {
 
 void connection_tell_parts(struct connection *connection, enum connection_moment moment)
 {
-    const struct front_parts *parts = &connection->front->parts;
-    for (uint32_t left = parts->at_moment[moment]; left != 0; left &= left - 1)
-        parts->list[__builtin_ctz(left)]->on_connection[moment](connection);
+    struct front *front = connection->front;
+    FOR_FRONT_PARTS_IN(front, front->parts.at_moment[moment], part->on_connection[moment](connection));
 }
 
 /* ---- lists ---- */
@@ -80,17 +79,11 @@ struct connection *connection_list_take(struct front *front, enum connection_lis
 
 /* ---- stopping and going on ---- */
 
-void connection_note_stalled(struct connection *connection)
-{
-    connection_list_add(connection, LIST_STALLED);
-    connection->front->listening.order.keyspace = true;
-}
-
 enum front_outcome front_stall(struct connection *connection, enum stall stall)
 {
     connection->stall = (uint8_t)stall;
     connection->told_full = true;
-    connection_note_stalled(connection);
+    connection_tell_parts(connection, CONNECTION_STALLED);
     if (stall == STALL_ROOM_READ || stall == STALL_ROOM_UPDATE || stall == STALL_ADMISSION)
         connection_list_add(connection, LIST_ROOM);
     return FRONT_STALL;

@@ -154,6 +154,7 @@ struct connection {
     void *host_data;
     struct caller caller; /* its user is never NULL */
     uint32_t place, generation;
+    uint32_t attending; /* the parts that must see its commands (part.h) */
 
     struct resp_parser parser;
     const struct request_limits *limits;
@@ -197,6 +198,7 @@ struct connection {
     bool embedded : 1; /* connection_embed */
     bool of_route : 1; /* it has no socket, and the host does not know it (routes/routes.h) */
 
+    bool at_cluster_port : 1;
     bool has_failed_trials : 1; /* they are in their slots (front_trial.h) */
 
     bool head_awaited; /* the request before the deferred ones has had its turn */
@@ -225,6 +227,7 @@ struct connection {
     uint64_t last_write_index;
 
     char *peer, *local, *name;
+    char *user_name; /* by which it has logged in; NULL: "default" */
     int64_t created_ns, active_ns;
     int64_t until_ns; /* of a SAVE or DEBUG SLEEP that has begun; else 0 */
     uint64_t bytes_in, bytes_out, commands;
@@ -303,9 +306,6 @@ void connection_shrink(struct connection *connection);
 
 /* Bytes of heap that it uses. */
 size_t connection_memory(const struct connection *connection);
-
-/* Its input waits, and may hold a subscription for which publishers must wait too (listen/listen_order.c). */
-void connection_note_stalled(struct connection *connection);
 
 const char *limits_output_name(const struct connection *connection);
 

@@ -1,18 +1,20 @@
 /* An answer of the node, on its way to its slot. Called inside node_turn, so nothing here hands requests in: a
  * connection that can go on now is only put in a list. */
 #include "base/panic.h"
-#include "front/resp/cluster/cluster.h"
-#include "front/resp/consistency/read_session.h"
 #include "front/resp/core/front_errand.h"
 #include "front/resp/core/front_parts.h"
-#include "front/resp/groups/front_group.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/core/front_trial.h"
 #include "front/resp/core/front_wrapper.h"
-#include "front/resp/listen/listen_split.h"
 #include "front/resp/core/resp_writer.h"
-#include "front/resp/shards/shards.h"
-#include "front/resp/tx/tx.h"
+
+/* True: a part has ended the stage. */
+static bool parts_hear(enum answer_stage stage, struct connection *connection, uint32_t sequence, const struct answer *answer)
+{
+    struct front *front = connection->front;
+    FOR_FRONT_PARTS_IN(front, front->parts.at_stage[stage], if (part->hear[stage](connection, sequence, answer)) return true);
+    return false;
+}
 
 static bool may_write(const struct slot *slot)
 {
@@ -45,12 +47,11 @@ static struct span value_of(struct connection *connection, const struct slot *sl
     if (answer->kind != ANSWER_VALUE) {
         buffer_clear(&front->value);
         (void)resp_error_write(&front->value, answer->bytes);
-        cluster_note_failure(connection);
     }
     struct span value = answer->kind == ANSWER_VALUE ? answer->bytes : buffer_span(&front->value);
     if (slot->meaning == MEANING_PLAIN || slot->meaning == MEANING_WRITE)
         return value;
-    FOR_FRONT_PARTS_WITH(hear, value = part->hear(connection, slot, answer, value));
+    FOR_FRONT_PARTS_WITH(interpret, value = part->interpret(connection, slot, answer, value));
     return value;
 }
 
@@ -94,14 +95,6 @@ static void note_answered(struct connection *connection, const struct slot *slot
     buffer_free(&room);
 }
 
-/* Some commands of operators get OK from the group although a rival came first. Returns an error reply, or NULL. */
-static const char *objection_to(struct front *front, uint16_t op)
-{
-    bool has_condition = op == OP_SHARD_SPLIT || op == OP_SHARD_MERGE || op == OP_SHARD_TOGETHER ||
-                         op == OP_SHARD_APART;
-    return has_condition ? shard_objection(front) : NULL;
-}
-
 /* Returns the answer that the client gets, which is in `amended` if there is an objection. */
 static const struct answer *count_answer(struct connection *connection, uint32_t sequence, const struct slot *slot,
                                          const struct answer *answer, struct answer *amended)
@@ -115,7 +108,8 @@ static const struct answer *count_answer(struct connection *connection, uint32_t
     int64_t end_ns = answer->now_ns;
     if (front_takes_long(front, slot->op)) {
         end_ns = front_clock_ns(front, answer->now_ns);
-        const char *objection = fate == FATE_DONE ? objection_to(front, slot->op) : NULL;
+        const char *objection = NULL;
+        FOR_FRONT_PARTS_IN(front, fate == FATE_DONE ? front->parts.with_objection : 0, objection = objection != NULL ? objection : part->objection(front, slot->op));
         if (objection != NULL) {
             *amended = *answer;
             amended->bytes = span_string(objection);
@@ -123,7 +117,7 @@ static const struct answer *count_answer(struct connection *connection, uint32_t
             fate = FATE_FAILED;
         }
         if (connection->audited != NULL)
-            audit_answered(connection, sequence, answer);
+            (void)parts_hear(ANSWER_FINAL, connection, sequence, answer);
     }
     int64_t took_ns = end_ns - answer->taken_ns;
     front_count_command(front, slot->op, fate, took_ns);
@@ -137,34 +131,11 @@ static const struct answer *count_answer(struct connection *connection, uint32_t
     return answer;
 }
 
-/* A script has just ended. This reply is its own, unless its request had timed out. */
-static void claim_script(struct connection *connection, uint64_t cookie, const struct answer *answer)
-{
-    uint32_t sequence;
-    uint16_t op = connection_find_slot(connection, cookie, &sequence) ? connection_slot(connection, sequence)->op : 0;
-    bool own = op == OP_EXEC || command_wraps(op) || front_runs_script(command_by_op(op));
-    connection->front->script_unclaimed = false;
-    rights_log_claim(connection);
-    audit_claim(connection->front, own ? connection : NULL, answer);
-}
-
-/* The write that ends the wait of an XREAD invalidates its stream, and has no notice of what the waiter reads. */
-static void track_awaited_streams(struct connection *connection, const struct slot *slot)
-{
-    struct command command;
-    if (slot->op != OP_XREAD || !command_open(buffer_span(&connection->blocking), &command) ||
-        (command.flags & KV_FLAG_TRACKED) == 0)
-        return;
-    struct command_keys keys = command_keys_of(command_by_op(command.op), &command);
-    for (struct span key; command_keys_next(&keys, &key);)
-        listen_track(connection, key);
-}
-
 /* Deferred requests are submitted again before failed trials, which are behind them. */
 static inline void park_the_rest(struct connection *connection)
 {
     if (connection->deferred > 0)
-        defer_go_on(connection);
+        connection_tell_parts(connection, CONNECTION_DEFERS);
     else if (connection->has_failed_trials)
         trials_go_on(connection);
 }
@@ -173,21 +144,19 @@ void front_answer(void *context, uint64_t cookie, const struct answer *answer)
 {
     struct front *front = context;
     if (ask_has_cookie(cookie)) { /* that of a connection has a generation, which is never 0 */
-        read_session_hear_ask(front, cookie, answer);
+        FOR_FRONT_PARTS_IN(front, front->parts.with_hear_ask, part->hear_ask(front, cookie, answer));
         ask_answered(&front->access, cookie, answer);
         return;
     }
     struct connection *connection = connection_of_cookie(front, cookie);
     invariant(connection != NULL && connection->pending > 0, "the node answers what the front has asked, once");
     connection->pending--;
-    if (read_session_tracks(connection, answer->group) && answer->source != SOURCE_NONE)
-        read_session_hear(connection, answer);
-    if (front->script_unclaimed)
-        claim_script(connection, cookie, answer);
     uint32_t sequence;
     const struct slot *slot = connection_find_slot(connection, cookie, &sequence)
                                   ? connection_slot(connection, sequence)
                                   : NULL;
+    if (answer->group != 0 || connection->session != NULL || front->script_unclaimed)
+        (void)parts_hear(ANSWER_ARRIVES, connection, slot != NULL ? sequence : connection->tail, answer);
     struct answer amended;
     if (slot != NULL && connection->errand == NULL && slot->kind != SLOT_WAIT) {
         if (connection->caller.trials > 0 && slot->kind == SLOT_READ && trial_failed(connection, sequence, answer)) {
@@ -196,7 +165,7 @@ void front_answer(void *context, uint64_t cookie, const struct answer *answer)
         }
         if ((slot->bytes != NULL || slot->awaits || connection->deferred > 0 || await_is_deferred(answer->bytes) ||
              answer->kind == ANSWER_REFUSED) &&
-            defer_hears(connection, sequence, answer))
+            parts_hear(ANSWER_DOUBTED, connection, sequence, answer))
             return;
         answer = count_answer(connection, sequence, slot, answer, &amended);
     }
@@ -210,18 +179,10 @@ void front_answer(void *context, uint64_t cookie, const struct answer *answer)
     park_the_rest(connection);
     if (slot == NULL)
         return; /* a count for a WAIT that has timed out */
-    if (slot->kind == SLOT_WAIT) {
-        front_wait_answer(connection, sequence, answer);
-    } else if (slot->kind == SLOT_ERRAND) {
+    bool is_plain = answer->kind == ANSWER_VALUE && !answer->unnoticed && connection->listener == NULL;
+    if (slot->kind == SLOT_ERRAND) {
         errand_answer(connection, sequence, answer);
-    } else {
-        if (answer->unnoticed) {
-            listen_unnoticed(connection, sequence);
-        } else if (connection->listener != NULL && answer->kind == ANSWER_VALUE) {
-            listen_split_answer(connection, sequence, answer->group);
-            if (connection->held)
-                track_awaited_streams(connection, slot);
-        }
+    } else if ((is_plain && slot->kind != SLOT_WAIT) || !parts_hear(ANSWER_LEAVES, connection, sequence, answer)) {
         bool subscribed_perhaps = answer->kind == ANSWER_INDETERMINATE && front_op_subscribes(slot->op);
         settle(connection, slot, answer);
         connection_answer(connection, sequence, value_of(connection, slot, answer));

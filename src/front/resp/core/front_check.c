@@ -150,6 +150,8 @@ const char *front_check_sleepers(const struct front *front)
 {
     if (front_parts_overslept(front) != NULL)
         return "WAITERS-6 a part of the front sleeps although it has work or a new deadline";
+    if (front_parts_overlooked(front) != NULL)
+        return "GATES-1 a part of the front must see commands, but its bit is not set";
     return NULL;
 }
 

@@ -83,6 +83,26 @@ static void test_faults_among_those_who_wait(void **state)
     PLANT(sleeper->parked[PARKED_COMMAND].parking, NULL, "WAITERS-2 a request is in the queue");
 }
 
+static uint32_t attending_to(const struct connection *connection, uint16_t op)
+{
+    const struct front_parts *parts = &world.front->parts;
+    return connection->attending | parts->attending | parts->attending_op[op];
+}
+
+static void test_parts_attend_only_while_they_have_a_reason(void **state)
+{
+    (void)state;
+    client_ask(&world, idler, "MULTI\r\nGET a\r\n", "+OK\r\n+QUEUED\r\n");
+    assert_int_equal(attending_to(idler, OP_GET), 1U << FRONT_PART_multi);
+    PLANT(idler->attending, 0, "GATES-1");
+    client_ask(&world, idler, "DISCARD\r\n", "+OK\r\n");
+    assert_int_equal(attending_to(idler, OP_GET) | attending_to(idler, OP_SET), 0);
+    assert_int_equal(attending_to(idler, OP_BLPOP), 1U << FRONT_PART_block);
+    assert_int_equal(attending_to(idler, OP_PING), FRONT_PARTS_ALL);
+    PLANT(idler->lacks, LACKS_DATABASE, "GATES-1");
+    PLANT(world.front->full, true, "GATES-1");
+}
+
 static void test_faults_in_the_reserve(void **state)
 {
     (void)state;
@@ -103,6 +123,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_faults_in_the_order_of_replies),
         TEST(test_faults_among_those_who_wait),
+        TEST(test_parts_attend_only_while_they_have_a_reason),
         TEST(test_faults_in_the_reserve),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,7 +1,5 @@
 /* Errands (front_errand.h). Each question is an ask, and has a slot, of which the client hears nothing. */
 #include "front/resp/core/front_errand.h"
-#include "front/resp/consistency/consistency.h"
-#include "front/resp/tx/tx.h"
 #include "node/node_visits.h"
 
 static struct errand_part part_for(struct heap *heap, uint32_t group)
@@ -22,6 +20,7 @@ bool errand_begin(struct connection *connection, const uint32_t *groups, uint32_
         connection_break(connection);
         return false;
     }
+    connection->attending = FRONT_PARTS_ALL;
     buffer_init(&errand->command, heap);
     buffer_init(&errand->kept, heap);
     errand->scope.area.end_slot = SLOT_COUNT;
@@ -84,20 +83,26 @@ static void part_done(const struct ask *ask, const struct answer *answer)
     front_answer_for_node(ask->context, ask->cookie, answer);
 }
 
+static bool some_part_reads_here(struct connection *connection, uint32_t group, struct span command, struct buffer *reply)
+{
+    struct front *front = connection->front;
+    FOR_FRONT_PARTS_IN(front, FRONT_PARTS_ALL, if (part->reads_here != NULL && part->reads_here(connection, group, command, reply)) return true);
+    return false;
+}
+
 /* A read on this node's own state, if the connection's level allows that. */
 static bool part_read_here(struct connection *connection, struct errand_part *part, struct span command)
 {
     buffer_clear(&part->answer);
     part->reached = connection->errand->read && !connection->errand->spurns_copies &&
                     command_by_op(connection->last_op)->kind == COMMAND_READ &&
-                    consistency_read_here(connection, part->group, command, &part->answer);
+                    some_part_reads_here(connection, part->group, command, &part->answer);
     if (!part->reached)
         buffer_clear(&part->answer);
     return part->reached;
 }
 
-/* False when memory is lacking. */
-static bool part_add_slot(struct connection *connection, struct errand_part *part)
+bool errand_add_slot(struct connection *connection, struct errand_part *part)
 {
     uint8_t silent_next = connection->silent_next;
     bool ok;
@@ -116,7 +121,7 @@ static bool part_send(struct connection *connection, struct errand_part *part)
     struct span command = buffer_span(part->command.size > 0 ? &part->command : &errand->command);
     if (part_read_here(connection, part, command))
         return part->answer.size > 0;
-    if (!part_add_slot(connection, part))
+    if (!errand_add_slot(connection, part))
         return false;
     const struct ask ask = {.group = part->group,
                             .read = errand->read,
@@ -207,32 +212,6 @@ enum front_outcome errand_ask(struct front_call *call, bool read, front_control 
     errand->read = read;
     errand->then = then;
     errand->sent = false;
-    return errand_go_on(call);
-}
-
-enum front_outcome errand_transact(struct front_call *call, front_control *then)
-{
-    struct connection *connection = call->connection;
-    struct errand *errand = connection->errand;
-    struct errand_part *part = &errand->parts[0];
-    if (errand->command.size == 0)
-        return front_refuse(call, "OOM no memory left to hold the request");
-    while (errand->count > 1)
-        errand_remove_part(errand, errand->count - 1);
-    buffer_clear(&part->answer);
-    errand->read = false;
-    errand->then = then;
-    errand->sent = true;
-    if (!part_add_slot(connection, part)) {
-        connection_break(connection);
-        return FRONT_STALL;
-    }
-    const char *error = tx_span(connection, part->sequence, buffer_span(&errand->command));
-    if (error != NULL) {
-        connection_answer(connection, part->sequence, span_string("_\r\n"));
-        return front_refuse(call, error);
-    }
-    connection->pending++;
     return errand_go_on(call);
 }
 

@@ -61,9 +61,8 @@ struct errand_part *errand_add_part(struct connection *connection, uint32_t grou
 void errand_remove_part(struct errand *errand, uint32_t place);
 /* Hands errand.command to the groups; `then` goes on with their answers. The errand ends when the command is done. */
 enum front_outcome errand_ask(struct front_call *call, bool read, front_control *then);
-/* The same as one transaction over the groups that the command needs. The errand keeps only its first part, which gets
- * the answer. The connection must have no transaction. */
-enum front_outcome errand_transact(struct front_call *call, front_control *then);
+/* Gives the part a slot, which takes its answer. False when memory is lacking. */
+bool errand_add_slot(struct connection *connection, struct errand_part *part);
 /* Like errand_ask, with a read that has no arguments. */
 enum front_outcome errand_look(struct front_call *call, uint16_t op, front_control *then);
 /* The first part whose answer is an error; NULL: none. */

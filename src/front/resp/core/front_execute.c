@@ -5,19 +5,31 @@
  * takes a slot when others are unanswered. */
 #include <stdio.h>
 
-#include "front/resp/cluster/cluster.h"
-#include "front/resp/consistency/consistency.h"
+#include "base/panic.h"
 #include "front/resp/core/front_errand.h"
 #include "front/resp/core/front_parts.h"
-#include "front/resp/memory/front_growth.h"
-#include "front/resp/memory/front_memory.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/core/front_trial.h"
 #include "front/resp/core/front_wrapper.h"
-#include "front/resp/topics/topics.h"
-#include "front/resp/tx/tx.h"
-#include "front/resp/tx/tx_do.h"
 #include "service/kv/kv_futile.h"
+
+static inline enum front_outcome pass_gate(struct front_call *call, enum front_gate gate, uint32_t parts)
+{
+    FOR_FRONT_PARTS_IN(call->front, parts & call->front->parts.at_gate[gate], {
+        enum front_outcome outcome = part->gate[gate](call);
+        if (outcome != FRONT_PASSED)
+            return outcome;
+    });
+    return FRONT_PASSED;
+}
+
+/* Returns from the caller unless all of these parts let the command pass. */
+#define PASS_GATE(call, gate, parts)                                                                                   \
+    do {                                                                                                               \
+        enum front_outcome at_gate = pass_gate(call, gate, parts);                                                     \
+        if (at_gate != FRONT_PASSED)                                                                                   \
+            return at_gate;                                                                                            \
+    } while (0)
 
 /* ---- to the node ---- */
 
@@ -51,68 +63,41 @@ static enum front_outcome too_large(struct front_call *call)
     return reject(call, call->front->text.size > 1 ? (const char *)call->front->text.data : "ERR command too large");
 }
 
-/* The call cannot be submitted now. It begins a stretch (tx/stretch.c), or its connection stalls. */
-static enum front_outcome hold_back(struct front_call *call, uint32_t group, bool read)
+/* The call cannot follow its connection's unanswered requests now. Unless a part knows a way, the connection stalls. */
+static enum front_outcome hold_back(struct front_call *call, bool read)
 {
-    if (call->connection->scatters)
-        return front_stall(call->connection, STALL_BARRIER);
-    if (call->connection->caller.group != group && call->connection->pending > 0 && stretch_takes(call, group))
-        return stretch_add(call, group);
-    (void)front_may_submit(call->connection, group, read);
+    PASS_GATE(call, GATE_BEHIND, FRONT_PARTS_ALL);
+    bool goes = front_may_submit(call->connection, call->group, read);
+    invariant(!goes, "a command is held back for a reason");
     return FRONT_STALL;
-}
-
-static bool may_have_patterns(uint16_t op)
-{
-    return op == OP_SORT || op == OP_SORT_RO || command_wraps(op);
-}
-
-static bool may_run_script(const struct command_spec *spec)
-{
-    return spec->group == GROUP_SCRIPTING || command_wraps(spec->op);
 }
 
 static enum front_outcome submit(struct front_call *call)
 {
     struct front *front = call->front;
     struct connection *connection = call->connection;
-    bool read = call->spec->kind == COMMAND_READ;
-    uint32_t group;
     struct span laid_out = call->preview->laid_out;
-    const char *error = laid_out.size > 0 ? front_route_to(connection, &call->preview->owner, &group)
-                                          : front_route(connection, call->spec, &call->words, &group);
-    if (error != NULL)
-        return tx_spans(call)                ? tx_span_call(call)
-               : tx_is_spanning_script(call) ? tx_script(call)
-                                             : reject(call, error);
-    if ((may_have_patterns(call->spec->op) && tx_spans(call)) ||
-        (may_run_script(call->spec) && tx_script_has_strayed(call)))
-        return tx_span_call(call);
-    if (call->spec->op == OP_ONCE_ACK && tx_ack_may_span(call, group))
-        return tx_ack(call, group);
-    if (front_op_subscribes(call->spec->op))
-        return front_subscribe(call);
-    struct topic topic;
-    bool to_topic = topic_of_call(call, &topic);
-    if (front_may_publish(call) && listen_order_holds(connection, group == 0 && !read && !to_topic))
-        return FRONT_STALL;
-    if ((call->spec->flags & CMD_BLOCKING) != 0 && front_may_block(call, group))
-        return front_block(call, group);
-    if (to_topic)
-        return topic_publish(call, &topic);
-    enum front_outcome outcome;
-    if (read && consistency_is_weak(connection) && consistency_takes_read(call, group, &outcome))
-        return outcome;
-    read = read && call->spec->op != OP_TOUCH; /* the use of a key is replicated */
-    if (connection->leads > 0 && connection_unanswered(connection) == 0 && stretch_takes(call, group))
-        return stretch_add(call, group);
+    const char *error = laid_out.size > 0 ? front_route_to(connection, &call->preview->owner, &call->group)
+                                          : front_route(connection, call->spec, &call->words, &call->group);
+    if (error != NULL) {
+        PASS_GATE(call, GATE_NO_GROUP, FRONT_PARTS_ALL);
+        return reject(call, error);
+    }
+    uint32_t group = call->group;
+    if (call->parts != 0) {
+        PASS_GATE(call, GATE_GROUP, call->parts);
+        PASS_GATE(call, GATE_DIVERT, call->parts);
+    }
+    bool read = front_goes_as_read(call->spec);
     bool tried = kv_may_be_futile(call->spec->op) && trial_is_promising(call, group);
     if (group != 0 && connection_unanswered(connection) == 0)
         cluster_note_routing(connection);
     if (!tried &&
-        (connection->scatters || caller_must_wait(&front->access, &connection->caller, group, read) != CALLER_GOES) &&
-        !cluster_scatter(call, group, read))
-        return hold_back(call, group, read);
+        (connection->scatters || caller_must_wait(&front->access, &connection->caller, group, read) != CALLER_GOES)) {
+        enum front_outcome outcome = hold_back(call, read);
+        if (outcome != FRONT_BESIDE)
+            return outcome;
+    }
     uint64_t size = laid_out.size > 0 ? laid_out.size : front_encoded_size(&call->words, 1);
     if (size > front->access.command_bytes_max)
         return too_large(call);
@@ -122,8 +107,10 @@ static enum front_outcome submit(struct front_call *call)
     enum reserve_verdict verdict = reserve_admit(connection, size, &promise);
     if (verdict != RESERVE_GRANTED)
         return verdict == RESERVE_WAIT ? FRONT_STALL : reject(call, reserve_error_request(front, size));
-    if (front->options.memory_bytes_max != 0 && !growth_admit(call, group, size))
-        return FRONT_STALL;
+    if (call->parts != 0) {
+        call->size = size;
+        PASS_GATE(call, GATE_SUBMIT, call->parts);
+    }
 
     bool by_log = caller_needs_log(&connection->caller, read || tried);
     struct buffer *bundle = node_request_begin(front->node, group, !by_log);
@@ -169,36 +156,31 @@ static enum front_outcome close_http(struct front_call *call)
     return FRONT_DONE;
 }
 
-static enum front_outcome execute_any(struct front_call *call)
+static enum front_outcome refuse_unknown(struct front_call *call)
 {
-    struct front *front = call->front;
-    struct connection *connection = call->connection;
-    buffer_clear(&front->value);
-    call->spec = front_resolve(front, &call->words, &front->value);
-    if (call->spec == NULL && !connection->embedded && is_http(call_argument(call, 0)))
+    if (!call->connection->embedded && is_http(call_argument(call, 0)))
         return close_http(call);
-    if (call->spec == NULL) {
-        if (front_same(call_argument(call, 0), "select"))
-            connection->lacks |= LACKS_DATABASE;
-        RETURN_IF_A_PART_TAKES(unknown, call);
-        return front_refuse_value(call);
-    }
-    connection->last_op = call->spec->op;
-    RETURN_IF_A_PART_TAKES(admit, call);
-    return front_dispatch(call);
+    if (front_same(call_argument(call, 0), "select"))
+        connection_lack(call->connection, LACKS_DATABASE);
+    PASS_GATE(call, GATE_UNKNOWN, call->parts);
+    return front_refuse_value(call);
 }
 
-/* Any command that does not go straight to its group. `resumed`: it has an errand under way. */
-static enum front_outcome execute_audited(struct front_call *call, bool resumed)
+/* The long path, of a command to which some part attends. */
+static enum front_outcome pass_all_gates(struct front_call *call)
 {
-    struct audit_attempt attempt = audit_attempt_begin(call->connection);
-    tx_do_unwrap(call);
-    if (resumed)
-        front_choose_memory(call);
-    enum front_outcome outcome = resumed ? errand_go_on(call) : execute_any(call);
-    if (call->connection->audited != NULL)
-        audit_attempt_end(call, attempt, outcome == FRONT_DONE);
-    return outcome;
+    struct front *front = call->front;
+    front_drop_tx_do(call);
+    if (call->connection->errand != NULL) {
+        PASS_GATE(call, GATE_RESUME, call->parts);
+        return errand_go_on(call);
+    }
+    buffer_clear(&front->value);
+    if (call->parts == FRONT_PARTS_ALL && (call->spec = front_resolve(front, &call->words, &front->value)) == NULL)
+        return refuse_unknown(call);
+    call->connection->last_op = call->spec->op;
+    PASS_GATE(call, GATE_ADMIT, call->parts);
+    return front_dispatch(call);
 }
 
 static enum front_outcome refuse_unsupported(struct front_call *call)
@@ -211,10 +193,10 @@ static enum front_outcome refuse_unsupported(struct front_call *call)
 enum front_outcome front_dispatch(struct front_call *call)
 {
     struct front *front = call->front;
-    RETURN_IF_A_PART_TAKES(take, call);
-    RETURN_IF_A_PART_TAKES(route, call);
+    PASS_GATE(call, GATE_TAKE, call->parts);
+    PASS_GATE(call, GATE_ROUTE, call->parts);
     if (call->spec->kind != COMMAND_FRONT)
-        return call->connection->gathers ? stretch_join(call) : submit(call);
+        return submit(call);
     front_control *control = front->control_of(call->spec->op);
     if (control != NULL)
         return control(call);
@@ -237,75 +219,91 @@ static void count_here(struct front_call *call, bool failed, int64_t took_ns)
         front_commandlog_call(call, LOG_OF_REPLIES, (int64_t)call->reply_size);
 }
 
-/* Can a command of the service go straight to the group of its keys? */
-static bool goes_straight(const struct front_call *call)
-{
-    return (call->spec->op < OP_TYPES_FIRST && call->spec->first_key != 0 && call->connection->caller.db == 0) ||
-           ((call->spec->key_flags & (KEYS_OF_ALL_GROUPS | KEYS_OF_GROUPS_HERE)) == 0 &&
-            node_directory(call->front->node)->count == 0 && !command_wraps(call->spec->op) &&
-            (call->spec->flags & CMD_ADMIN) == 0);
-}
-
 /* Members execute what was handed in together without a pause, and a word can be an element to insert. A full pipeline
  * of long commands would hold them beyond the election timeout. */
 enum { LIGHT_WORDS = 8, HEAVY_WORDS_MAX = 8192 };
 
-/* `straight` takes the commands that need no other check. It is inlined so that choosing it costs them nothing. */
-__attribute__((always_inline)) static inline enum front_outcome execute(struct front *front,
-                                                                        struct connection *connection,
-                                                                        const struct preview *preview,
-                                                                        front_control *straight)
+/* True: the connection has stalled, because it has enough under way. */
+static bool stalls_for_itself(struct front *front, struct connection *connection)
 {
-    const struct resp_command *command = &preview->words;
     if (connection_unanswered(connection) >= front->options.pipeline_max)
-        return front_stall(connection, STALL_PIPELINE);
+        return front_stall(connection, STALL_PIPELINE) == FRONT_STALL;
     if (connection->pending == 0 && !connection->gathers)
         connection->heavy_words = 0;
     else if (connection->heavy_words > HEAVY_WORDS_MAX)
-        return front_stall(connection, STALL_BARRIER);
+        return front_stall(connection, STALL_BARRIER) == FRONT_STALL;
     /* A transaction does not stall for its receipts, since its input would then be read on without a claim. */
     enum { RECEIPTS_BYTES_MAX = 64 << 10 };
-    if (connection_ahead(connection) > front->reserve.ahead_max &&
-        (!front_multi_open(connection) || connection_ahead(connection) > RECEIPTS_BYTES_MAX))
-        return front_stall(connection, STALL_OUTPUT);
+    return connection_ahead(connection) > front->reserve.ahead_max &&
+           (!front_multi_open(connection) || connection_ahead(connection) > RECEIPTS_BYTES_MAX) &&
+           front_stall(connection, STALL_OUTPUT) == FRONT_STALL;
+}
 
-    struct front_call call = {.front = front, .connection = connection, .words = *command, .preview = preview};
-    bool resumed = connection->errand != NULL;
-    call.spec = resumed ? command_by_op(connection->last_op) : preview->spec;
-    bool usual = !resumed && call.spec != NULL && call.spec->kind != COMMAND_FRONT && !front_multi_open(connection) &&
-                 connection->coordinator == NULL && connection->lacks == 0 && front->writes_paused_ns == 0 &&
-                 !listener_subscribes(connection) && !front->checks_memory &&
-                 command_arity_suits(call.spec, command->count) && goes_straight(&call);
-    connection->last_upper = preview->upper;
-    if (usual)
-        connection->last_op = call.spec->op;
+static bool is_barrier_lifted(struct connection *connection, const struct command_spec *spec)
+{
+    struct front *front = connection->front;
+    FOR_FRONT_PARTS_IN(front, front->parts.with_barrier, if (part->lifts_barrier(connection, spec)) return true);
+    return false;
+}
+
+/* The command has its answer or its slot. `pending` and `errors` are the counts from before it. */
+static inline void note_done(struct front_call *call, uint32_t pending, uint64_t errors, int64_t took_ns)
+{
+    struct front *front = call->front;
+    struct connection *connection = call->connection;
+    const struct resp_command *command = &call->preview->words;
+    connection->commands++;
+    if (command->count > LIGHT_WORDS)
+        connection->heavy_words += command->count - LIGHT_WORDS;
+    if ((int64_t)command->size >= front->command_logs[LOG_OF_REQUESTS].threshold)
+        front_commandlog_call(call, LOG_OF_REQUESTS, (int64_t)command->size);
+    if (connection->errand != NULL)
+        errand_free(connection);
+    if (connection->pending == pending && call->spec != NULL && !call->collected)
+        count_here(call, front->errors > errors, took_ns);
+}
+
+static enum front_outcome execute_attended(struct front_call *call)
+{
+    struct front *front = call->front;
+    struct connection *connection = call->connection;
+    if (connection->errand != NULL)
+        call->spec = command_by_op(connection->last_op);
     /* What is done here may take long, too. */
-    bool timed = (!usual || consistency_is_weak(connection)) && call.spec != NULL &&
-                 front_takes_long(front, call.spec->op);
+    bool timed = call->spec != NULL && front_takes_long(front, call->spec->op);
     int64_t begun_ns = timed ? front_clock_ns(front, 0) : 0;
     uint32_t pending = connection->pending;
     uint64_t errors = front->errors;
-    enum front_outcome outcome = usual ? straight(&call) : execute_audited(&call, resumed);
-    connection->commands += outcome == FRONT_DONE;
-    if (outcome == FRONT_DONE && command->count > LIGHT_WORDS)
-        connection->heavy_words += command->count - LIGHT_WORDS;
-    if (outcome == FRONT_DONE && (int64_t)command->size >= front->command_logs[LOG_OF_REQUESTS].threshold)
-        front_commandlog_call(&call, LOG_OF_REQUESTS, (int64_t)command->size);
-    if (outcome == FRONT_DONE && connection->errand != NULL)
-        errand_free(connection);
-    if (outcome == FRONT_DONE && call.spec != NULL && !call.collected && connection->pending == pending)
-        count_here(&call, front->errors > errors, timed ? front_clock_ns(front, 0) - begun_ns : 0);
-    if (front->door.notices_wanted != 0 && outcome == FRONT_DONE && call.spec != NULL)
-        listen_executed(&call, connection->pending > pending);
+    enum front_outcome outcome = pass_all_gates(call);
+    invariant(outcome == FRONT_DONE || outcome == FRONT_STALL, "only gates let a command pass");
+    const struct front_attempt attempt = {outcome == FRONT_DONE, connection->pending > pending, front->errors > errors};
+    if (attempt.done)
+        note_done(call, pending, errors, timed && !attempt.submitted ? front_clock_ns(front, 0) - begun_ns : 0);
+    FOR_FRONT_PARTS_IN(front, call->parts & front->parts.with_attempted, part->attempted(call, &attempt));
+    front_parts_review(connection);
     return outcome;
 }
 
 enum front_outcome front_execute(struct front *front, struct connection *connection, const struct preview *preview)
 {
-    if (!connection->barrier || connection_unanswered(connection) == 0 ||
-        (connection->scatters ? stretch_suits(preview->spec) : listen_may_follow(connection, preview->spec)))
-        return execute(front, connection, preview, submit);
-    if (connection->gathers && stretch_suits(preview->spec))
-        return execute(front, connection, preview, stretch_join);
-    return front_stall(connection, STALL_BARRIER);
+    const struct command_spec *spec = preview->spec;
+    if (connection->barrier && connection_unanswered(connection) > 0 && !is_barrier_lifted(connection, spec))
+        return front_stall(connection, STALL_BARRIER);
+    if (stalls_for_itself(front, connection))
+        return FRONT_STALL;
+    struct front_call call = {
+        .front = front, .connection = connection, .spec = spec, .words = preview->words, .preview = preview};
+    call.parts = spec != NULL && command_arity_suits(spec, preview->words.count)
+                     ? connection->attending | front->parts.attending | front->parts.attending_op[spec->op]
+                     : FRONT_PARTS_ALL;
+    connection->last_upper = preview->upper;
+    if (call.parts != 0)
+        return execute_attended(&call);
+    connection->last_op = spec->op;
+    uint32_t pending = connection->pending;
+    uint64_t errors = front->errors;
+    if (submit(&call) == FRONT_STALL)
+        return FRONT_STALL;
+    note_done(&call, pending, errors, 0);
+    return FRONT_DONE;
 }

@@ -44,6 +44,7 @@
 #include "front/resp/core/resp_parser.h"
 #include "front/resp/core/resp_writer.h"
 #include "front/resp/rights/rights.h"
+#include "node/node_topics.h"
 #include "service/commands.h"
 #include "service/kv/kv.h"
 #include "service/kv/kv_setting.h"
@@ -131,6 +132,7 @@ struct front {
     front_control *(*control_of)(uint16_t op);
     front_control *dispatch; /* front_dispatch, for a part that lets a command go on after an errand */
     struct request_limits limits;
+    char tls_address[288]; /* for clients; "": none */
     int64_t now_ns, wall_ns, started_ns;
     int64_t last_turn_ns; /* during a turn: now_ns of the one before, */
     bool requested;       /* and whether clients have submitted anything since */
@@ -148,7 +150,6 @@ struct front {
     uint16_t memory_flags;     /* enum kv_flag */
     bool full;                 /* there is more data than memory_bytes_max: as of the last turn */
     bool memory_varies;        /* `memory_flags` depend on the command's keys (front_memory.h) */
-    bool checks_memory;        /* either of those */
     int64_t client_timeout_ns; /* CONFIG timeout; 0: none */
     struct front_counters counters;
     struct command_figures commands[FRONT_OPS_MAX]; /* by op */
@@ -186,7 +187,25 @@ static inline void front_wake(struct front *front, enum front_part_number part)
 
 static inline void front_wake_all(struct front *front)
 {
-    front->parts.awake = (1U << FRONT_PART_COUNT) - 1;
+    front->parts.awake = FRONT_PARTS_ALL;
+}
+
+/* The part has got a reason to see all commands, or all of that connection (part.h). */
+static inline void front_attend(struct front *front, enum front_part_number part)
+{
+    front->parts.attending |= 1U << part;
+}
+
+static inline void connection_attend(struct connection *connection, enum front_part_number part)
+{
+    connection->attending |= 1U << part;
+}
+
+/* All parts see its next command, and the one that minds the lack goes on attending. */
+static inline void connection_lack(struct connection *connection, enum lack lack)
+{
+    connection->lacks |= (uint8_t)lack;
+    connection->attending = FRONT_PARTS_ALL;
 }
 
 static inline int64_t front_earlier_ns(int64_t one_ns, int64_t other_ns)
@@ -204,6 +223,9 @@ struct front_call {
     const struct command_spec *spec; /* of the subcommand, if there is one */
     struct resp_command words;       /* the name (and the subcommand's) included */
     const struct preview *preview;   /* of the command as it came; NULL in a transaction */
+    uint32_t parts;                  /* those that attend to it */
+    uint32_t group;                  /* of its keys, from GATE_GROUP on */
+    uint64_t size;                   /* when it is encoded; at GATE_SUBMIT */
     bool rejected;                   /* before anything was executed */
     bool collected;                  /* by a transaction, for later */
     uint32_t reply_size;             /* of a reply that was made at once, for COMMANDLOG */
@@ -251,6 +273,16 @@ enum front_outcome front_refuse_value(struct front_call *call);
 enum front_outcome front_group_error(struct front_call *call, const char *error);
 /* The connection has nothing unanswered, and a command has been routed. */
 void cluster_note_routing(struct connection *connection);
+
+/* TOUCH does not, since the use of a key is replicated. */
+static inline bool front_goes_as_read(const struct command_spec *spec)
+{
+    return spec->kind == COMMAND_READ && spec->op != OP_TOUCH;
+}
+/* Of a command with CMD_BLOCKING: does it ask to wait, and can it wait at that group? */
+bool front_may_block(const struct front_call *call, uint32_t group);
+/* May such a command go another way than those beside it in a pipeline? `spec` may be NULL. */
+bool stretch_suits(const struct command_spec *spec);
 
 /* That the next command is meant for. */
 static inline uint8_t front_database(const struct connection *connection)
@@ -439,7 +471,6 @@ void front_untie(struct connection *connection);
 enum front_outcome front_submit_tied(struct front_call *call, uint32_t group);
 
 /* front_block.c: of commands with CMD_BLOCKING */
-bool front_may_block(const struct front_call *call, uint32_t group);
 enum front_outcome front_block(struct front_call *call, uint32_t group);
 front_control front_client_unblock;
 /* Connections that wait at a service. */
@@ -462,6 +493,11 @@ static inline bool front_may_publish(const struct front_call *call)
     return spec->group == GROUP_SCRIPTING || command_wraps(spec->op) ||
            (call->front->listening.order.keyspace &&
             listen_order_notifies(call->front, (spec->flags & CMD_WRITE) != 0));
+}
+/* Is it a PUBLISH to a channel of a topic? */
+static inline bool topic_of_call(const struct front_call *call, struct topic *out)
+{
+    return call->spec->op == OP_PUBLISH && kv_topic_of(node_topics(call->front->node), call_argument(call, 1), out);
 }
 /* Such a request goes alone, or behind others of its kind. False: `stall` is set. */
 bool front_may_subscribe(const struct front_call *call);
@@ -597,7 +633,16 @@ bool front_config_encode(const struct front_call *call, struct buffer *out);
 /* The error for a subcommand whose arguments it does not have, in Redis' words. */
 void front_wrong_subcommand(struct front_call *call, struct buffer *reply);
 
-/* front_member.c */
+/* topology/ports.c */
+/* Where this client can reach this node, or a peer; empty: nowhere. */
+struct span front_own_address(const struct connection *connection);
+struct span front_peer_address(const struct connection *connection, const struct node_peer_status *peer);
+/* The mode of its port, except that `both` becomes `standalone` while a database other than 0 is selected. */
+enum client_mode cluster_mode_of(const struct connection *connection);
+/* In cluster mode a node of a sharded cluster behaves as one node of a Redis Cluster, and not as the whole database. */
+bool cluster_speaks_for_itself(const struct connection *connection);
+
+/* topology/front_member.c */
 struct front_member {
     uint32_t node;
     struct span host, port; /* for clients; empty while the node has not said them */

@@ -3,7 +3,7 @@
  * A client that blocks or subscribes has asked to wait, and most such clients treat any error as fatal. So those
  * commands always wait. With `outage wait` all commands do, as they would at a Redis that is paused. A command waits
  * only as long as its client is there. */
-#include "front/resp/groups/front_group.h"
+#include "front/resp/core/front_internal.h"
 
 static bool may_wait(const struct connection *connection)
 {

@@ -1,4 +1,4 @@
-/* The states of the parts, and the turns of those that are awake (front_parts.h). */
+/* The states of the parts, the turns of those that are awake, and which of them attend (front_parts.h). */
 #include "front/resp/core/front_parts.h"
 
 #include <string.h>
@@ -24,9 +24,25 @@ static uint32_t place_states(size_t size, bool of_connection, uint32_t offsets[F
     return (uint32_t)size;
 }
 
+/* The commands that the front executes, those of operators, and those that it must look into or send to many groups. */
+static bool concerns_all_parts(const struct command_spec *spec)
+{
+    return spec->kind == COMMAND_FRONT || (spec->flags & CMD_ADMIN) != 0 || command_wraps(spec->op) ||
+           (spec->key_flags & (KEYS_OF_ALL_GROUPS | KEYS_OF_GROUPS_HERE)) != 0;
+}
+
+static void note_attended_ops(struct front_parts *parts)
+{
+    for (const struct command_spec *spec = NULL; (spec = command_following(spec)) != NULL;) {
+        uint32_t *attending = &parts->attending_op[spec->op];
+        *attending = concerns_all_parts(spec) ? FRONT_PARTS_ALL : 0;
+        FOR_FRONT_PARTS_WITH(attends_op, *attending |= (uint32_t)part->attends_op(spec) << part_place);
+    }
+}
+
 struct front *front_parts_allocate(struct heap *heap)
 {
-    struct front_parts parts = {.list = front_parts, .sleepers_next_ns = INT64_MAX};
+    struct front_parts parts = {.list = front_parts, .attending = FRONT_PARTS_ALL, .sleepers_next_ns = INT64_MAX};
     uint32_t front_size = place_states(sizeof(struct front), false, parts.front_offsets);
     parts.connection_size = place_states(sizeof(struct connection), true, parts.connection_offsets);
     for (int number = 0; number < FRONT_PART_COUNT; number++) {
@@ -36,9 +52,19 @@ struct front *front_parts_allocate(struct heap *heap)
             parts.in_phase[phase] |= part->turn[phase] != NULL ? bit : 0;
         for (int moment = 0; moment < CONNECTION_MOMENTS; moment++)
             parts.at_moment[moment] |= part->on_connection[moment] != NULL ? bit : 0;
+        for (int gate = 0; gate < FRONT_GATES; gate++)
+            parts.at_gate[gate] |= part->gate[gate] != NULL ? bit : 0;
+        for (int stage = 0; stage < ANSWER_STAGES; stage++)
+            parts.at_stage[stage] |= part->hear[stage] != NULL ? bit : 0;
+        parts.with_attempted |= part->attempted != NULL ? bit : 0;
+        parts.with_foresee |= part->foresee != NULL ? bit : 0;
+        parts.with_barrier |= part->lifts_barrier != NULL ? bit : 0;
+        parts.with_hear_ask |= part->hear_ask != NULL ? bit : 0;
+        parts.with_objection |= part->objection != NULL ? bit : 0;
         parts.with_deadline |= part->next_ns != NULL ? bit : 0;
         parts.with_sleep |= part->is_idle != NULL ? bit : 0;
     }
+    note_attended_ops(&parts);
     struct front *front = heap_alloc_zero(heap, front_size);
     if (front != NULL) {
         front->heap = heap;
@@ -143,4 +169,40 @@ const char *front_parts_overslept(const struct front *front)
             return part->name;
     }
     return NULL;
+}
+
+/* ---- attending ---- */
+
+/* Those of `set` that must see all commands. */
+static uint32_t attending_all(const struct front *front, uint32_t set)
+{
+    FOR_FRONT_PARTS_IN(front, set, if (part->attends_all == NULL || !part->attends_all(front)) set ^= part_bit);
+    return set;
+}
+
+/* All parts attend to a command with an errand. */
+static uint32_t attending_connection(const struct connection *connection, uint32_t set)
+{
+    if (connection->errand != NULL)
+        return set;
+    FOR_FRONT_PARTS_IN(connection->front, set, if (part->attends_connection == NULL || !part->attends_connection(connection)) set ^= part_bit);
+    return set;
+}
+
+void front_parts_review(struct connection *connection)
+{
+    struct front *front = connection->front;
+    front->parts.attending = attending_all(front, front->parts.attending);
+    connection->attending = attending_connection(connection, connection->attending);
+}
+
+const char *front_parts_overlooked(const struct front *front)
+{
+    uint32_t lacking = attending_all(front, FRONT_PARTS_ALL & ~front->parts.attending);
+    for (uint32_t place = 0; place < front->place_count; place++) {
+        const struct connection *connection = front->places[place].connection;
+        if (connection != NULL && !connection->broken)
+            lacking |= attending_connection(connection, FRONT_PARTS_ALL & ~connection->attending);
+    }
+    return lacking != 0 ? front_parts[__builtin_ctz(lacking)]->name : NULL;
 }

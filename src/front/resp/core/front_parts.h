@@ -25,11 +25,6 @@ static const struct front_part *const front_parts[FRONT_PART_COUNT] = {FRONT_PAR
         }                                                                                                              \
     } while (0)
 
-/* Offers the command to each part, and returns from the caller as soon as one takes it. */
-#define RETURN_IF_A_PART_TAKES(function, call)                                                                         \
-    FOR_FRONT_PARTS_WITH(function, enum front_outcome taken = part->function(call);                                    \
-                         if (taken != FRONT_PASSED) return taken)
-
 /* Allocates a front that is all zeros but for its heap and `parts`. NULL: there is no memory. */
 struct front *front_parts_allocate(struct heap *heap);
 /* Begins a turn: wakes the parts if the time of one has come, or if the node has news. */
@@ -39,5 +34,9 @@ void front_parts_turn(struct front *front, enum front_phase phase);
 int64_t front_parts_next_ns(const struct front *front);
 /* Asks the sleeping parts too. Returns the name of one that has work or a time that the core lacks, or NULL. */
 const char *front_parts_overslept(const struct front *front);
+/* Clears the bits of the parts that no longer attend to all commands, or to those of that connection. */
+void front_parts_review(struct connection *connection);
+/* Returns the name of a part that attends to all commands or to those of a connection, and lacks its bit; or NULL. */
+const char *front_parts_overlooked(const struct front *front);
 
 #endif

@@ -1,6 +1,5 @@
 /* From the bytes of a connection to its commands, until they end or one of them must wait. */
 #include "contract/reply_read.h"
-#include "front/resp/consistency/consistency.h"
 #include "front/resp/core/front_internal.h"
 
 enum { SCRATCH_KEPT_MAX = 1 << 20 }; /* bytes of a shared buffer that are kept for the next use */
@@ -38,14 +37,14 @@ static void skip_too_large(struct front *front, struct connection *connection, s
 static uint32_t process(struct front *front, struct connection *connection, struct span input,
                         const struct preview *previews, uint32_t count)
 {
-    uint32_t taken = 0, weak_count = 0;
+    uint32_t taken = 0, foreseen = 0;
     while (!connection->ending && connection->stall == STALL_NONE) {
         if (front->handover.leaves && connection->errand == NULL) {
             front_stall(connection, STALL_HANDOVER);
             break;
         }
-        if (consistency_is_weak(connection) && weak_count++ % SERVICE_FORESEEN == 0)
-            consistency_read_ahead(connection, input);
+        if (connection->attending != 0 && foreseen++ % SERVICE_FORESEEN == 0)
+            FOR_FRONT_PARTS_IN(front, connection->attending & front->parts.with_foresee, part->foresee(connection, input));
         struct preview parsed;
         const struct preview *preview = &parsed;
         enum resp_status status = RESP_COMMAND;
@@ -94,6 +93,14 @@ void front_shrink_scratch(struct front *front)
     scratch_shrink(&front->other);
 }
 
+/* Closes one that sends on and on, and does not read. */
+static void check_unread_output(struct connection *connection)
+{
+    if (connection->stall == STALL_OUTPUT && !connection->embedded &&
+        resp_parser_kept(&connection->parser) > connection->limits->query_bytes_max + connection->output_bytes_max)
+        connection_break_slow(connection);
+}
+
 static uint32_t receive(struct front *front, struct connection *connection, struct span bytes,
                         const struct preview *previews, uint32_t count)
 {
@@ -106,15 +113,14 @@ static uint32_t receive(struct front *front, struct connection *connection, stru
         if (!resp_parser_keep(&connection->parser, bytes))
             connection_break(connection);
         connection->told_full = true; /* with these bytes the host may stop reading */
-        connection_note_stalled(connection);
-        limits_check_input(connection);
+        connection_tell_parts(connection, CONNECTION_STALLED);
+        check_unread_output(connection);
         reserve_check_input(connection);
         return 0;
     }
     uint32_t taken = process(front, connection, bytes, previews, count);
     front_shrink_scratch(front);
-    if (front->rights.memory.limit != 0)
-        limits_check_memory(front);
+    FOR_FRONT_PARTS_IN(front, front->parts.awake & front->parts.at_moment[CONNECTION_RECEIVED], part->on_connection[CONNECTION_RECEIVED](connection));
     return taken;
 }
 

@@ -11,7 +11,7 @@
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/core/front_wrapper.h"
-#include "front/resp/members/membership.h"
+#include "node/node_members.h"
 #include "node/node_suspended.h"
 #include "protocol/registry.h"
 

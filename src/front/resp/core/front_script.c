@@ -1,7 +1,6 @@
 /* Encodes a client's command for the service. One that runs a script takes the groups' borders and its user's rights
  * along, also inside a command that wraps it. */
 #include "front/resp/core/front_wrapper.h"
-#include "front/resp/routes/routes.h"
 #include "node/node_topics.h"
 #include "service/directory/directory_borders.h"
 #include "service/kv/route/kv_spool.h"
@@ -67,12 +66,19 @@ static bool wrapper_encode(struct buffer *out, const struct front_call *call)
     return true;
 }
 
+static uint16_t flags_of_parts(const struct front_call *call)
+{
+    uint16_t flags = 0;
+    FOR_FRONT_PARTS_IN(call->front, FRONT_PARTS_ALL, flags |= part->flags_of != NULL ? part->flags_of(call) : 0);
+    return flags;
+}
+
 bool front_encode_call(struct buffer *out, const struct front_call *call)
 {
     if (front_runs_script(call->spec))
         return script_encode(out, call);
     if (front_wrapper_encodes(call->spec->op))
         return wrapper_encode(out, call);
-    uint16_t flags = front_flags(call->connection) | (call->connection->of_route ? routes_flags(call) : 0);
+    uint16_t flags = front_flags(call->connection) | (call->connection->of_route ? flags_of_parts(call) : 0);
     return front_encode(out, call->spec->op, flags, &call->words, 1);
 }

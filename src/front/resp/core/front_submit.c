@@ -4,8 +4,10 @@
 #include "front/resp/core/front_trial.h"
 #include "front/resp/core/front_wrapper.h"
 #include "node/node_admission.h"
+#include "node/node_tie.h"
 #include "node/shard/shard_leaders.h"
 #include "service/kv/limits/kv_room.h"
+#include "service/kv/tx/tx_words.h"
 
 /* ---- encoding ---- */
 
@@ -102,6 +104,29 @@ void front_submitted(struct connection *connection, uint32_t group, bool by_log)
     connection->front->access.handed_in = true;
 }
 
+/* XREAD and XREADGROUP wait only with the option BLOCK. A name that looks like it costs a tie, no more. */
+static bool asks_to_wait(const struct front_call *call)
+{
+    bool asks = (call->spec->key_flags & KEYS_AFTER_STREAMS) == 0;
+    for (uint32_t place = 1; !asks && place < call->words.count; place++)
+        asks = front_same(call_argument(call, place), "block");
+    return asks;
+}
+
+bool front_may_block(const struct front_call *call, uint32_t group)
+{
+    return !call->connection->shared && asks_to_wait(call) && node_speaks(call->front->node, group) &&
+           front_encoded_size(&call->words, 1) + NODE_TIED_EXTRA_SIZE <= call->front->access.command_bytes_max;
+}
+
+/* The others behave differently inside a transaction. */
+bool stretch_suits(const struct command_spec *spec)
+{
+    return spec != NULL && spec->kind != COMMAND_FRONT && spec->first_key != 0 && tx_may_step(spec) &&
+           (spec->flags & (CMD_BLOCKING | CMD_PUBSUB)) == 0 && spec->group != GROUP_SCRIPTING && spec->op != OP_SORT &&
+           spec->op != OP_SORT_RO && spec->op != OP_ONCE_ACK && !front_wrapper_encodes(spec->op);
+}
+
 /* ---- answering at once ---- */
 
 enum front_outcome front_execute_plain(struct front_call *call, front_plain *plain)
@@ -143,7 +168,7 @@ enum front_outcome front_refuse_value(struct front_call *call)
 enum front_outcome front_refuse_with(struct front_call *call, struct span error)
 {
     if (call->spec->op == OP_SELECT)
-        call->connection->lacks |= LACKS_DATABASE;
+        connection_lack(call->connection, LACKS_DATABASE);
     buffer_clear(&call->front->value);
     (void)reply_append(&call->front->value, error);
     return front_refuse_value(call);

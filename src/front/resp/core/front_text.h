@@ -32,4 +32,10 @@ void front_split_address(struct span address, struct span *host, struct span *po
 /* A decimal number without sign that fits 63 bits. */
 bool front_number(struct span text, uint64_t *out);
 
+/* config_amount.c */
+/* A size as Redis reads it: digits and perhaps a unit (k, kb, m, mb, g, gb). */
+bool config_bytes_read(struct span text, uint64_t *out);
+/* A whole number of `unit_ns`, given as that or with a unit of time (us, ms, s, m, h). Here m is a minute. */
+bool config_time_read(struct span text, int64_t unit_ns, uint64_t *out);
+
 #endif

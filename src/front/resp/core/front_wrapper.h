@@ -47,4 +47,19 @@ void front_wrapper_flatten(struct command *command, struct buffer *room);
  * is no room. */
 size_t front_wrapper_begin_words(struct buffer *out, const struct front_call *call, uint32_t count, uint32_t more);
 
+/* Did the command come behind TX.DO (tx/tx_do.h)? */
+static inline bool front_has_tx_do(const struct front_call *call)
+{
+    const struct preview *preview = call->preview;
+    return preview != NULL && preview->spec != NULL && preview->spec->op == OP_TX_DO && preview->words.count > 1;
+}
+
+/* For a call as it came. */
+static inline void front_drop_tx_do(struct front_call *call)
+{
+    if (front_has_tx_do(call))
+        call->words = (struct resp_command){call->words.base, call->words.pieces + 1, call->words.count - 1,
+                                            call->words.size};
+}
+
 #endif

@@ -1,11 +1,10 @@
 /* Whose a connection is, and the rights that its scripts carry to the service (rights.h). */
 #include "front/resp/core/front_internal.h"
-#include "front/resp/rights/rights_state.h"
 #include "node/capabilities.h"
 
 struct span connection_user(const struct connection *connection)
 {
-    return span_string(login_of(connection)->name != NULL ? login_of(connection)->name : USER_DEFAULT);
+    return span_string(connection->user_name != NULL ? connection->user_name : USER_DEFAULT);
 }
 
 /* A gateway cannot see what a script does, so the members need its client's address to log a flush. */

@@ -1,6 +1,7 @@
-/* The command that asks one shard about its keys, and its answer (all_shards.h). */
+/* The question to one shard (shard_wrap.h). */
+#include "front/resp/core/shard_wrap.h"
+
 #include "front/resp/core/front_text.h"
-#include "front/resp/shards/all_shards.h"
 
 bool all_shards_wrap(struct span inner, bool read, const struct shard_scope *scope, struct buffer *out)
 {

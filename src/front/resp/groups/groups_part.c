@@ -18,7 +18,7 @@ static enum front_outcome route(struct front_call *call)
     return front_everywhere(call);
 }
 
-static struct span hear(struct connection *connection, const struct slot *slot, const struct answer *answer,
+static struct span interpret(struct connection *connection, const struct slot *slot, const struct answer *answer,
                         struct span value)
 {
     (void)answer;
@@ -41,6 +41,6 @@ const struct front_part groups_front_part = {
     .next_ns = next_ns,
     .is_idle = is_idle,
     .on_connection[CONNECTION_FREED] = free_client,
-    .route = route,
-    .hear = hear,
+    .gate[GATE_ROUTE] = route,
+    .interpret = interpret,
 };

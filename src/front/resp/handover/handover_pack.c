@@ -65,6 +65,7 @@ static void packing_front(struct packing *packing, struct front *front)
     front->writes_paused_ns = packing_time(packing, front->writes_paused_ns);
     clients_of(front)->all_paused_ns = packing_time(packing, clients_of(front)->all_paused_ns);
     front_wake(front, FRONT_PART_clients);
+    front_attend(front, FRONT_PART_clients);
     handover->directory_version = packing_number(packing, node_directory(front->node)->version, UINT64_MAX);
     uint32_t count = (uint32_t)packing_number(packing, handover->mark_count, 2 * FRONT_GROUPS_MAX);
     packing->failed |= !array_reserve(front->heap, &handover->marks, &handover->mark_capacity, count);
@@ -156,6 +157,7 @@ static void unpack_one(struct connection *connection, struct span bytes)
         packing_connection(&record, connection);
     if (handover_client_of(connection)->arrival == NULL || record.failed || record.in.size > 0)
         connection_break(connection);
+    connection->attending = FRONT_PARTS_ALL;
     reserve_recount(connection);
     cluster_review(connection);
     connection_list_add(connection, LIST_READY);

@@ -34,7 +34,7 @@ static void free_arrival(struct connection *connection)
     handover_client_of(connection)->arrival = NULL;
 }
 
-static struct span hear(struct connection *connection, const struct slot *slot, const struct answer *answer,
+static struct span interpret(struct connection *connection, const struct slot *slot, const struct answer *answer,
                         struct span value)
 {
     if (slot->meaning == MEANING_WITHDRAWN)
@@ -53,5 +53,5 @@ const struct front_part handover_front_part = {
     .next_ns = next_ns,
     .is_idle = is_idle,
     .on_connection[CONNECTION_FREED] = free_arrival,
-    .hear = hear,
+    .interpret = interpret,
 };

@@ -33,7 +33,7 @@ static void packing_modes(struct packing *packing, struct connection *connection
     for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++)
         *flags[i] = packing_flag(packing, *flags[i]);
     if (packing_flag(packing, (connection->lacks & LACKS_DATABASE) != 0))
-        connection->lacks |= LACKS_DATABASE;
+        connection_lack(connection, LACKS_DATABASE);
     connection->caller.db = (uint8_t)packing_number(packing, connection->caller.db, KV_FLAG_DATABASE);
     connection->silent_next = (uint8_t)packing_number(packing, connection->silent_next, UINT8_MAX);
     connection->last_write_group = (uint32_t)packing_number(packing, connection->last_write_group, UINT32_MAX);

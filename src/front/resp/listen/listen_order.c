@@ -64,8 +64,16 @@ void listen_order_expect(const struct front_call *call)
     if (has_order(call->connection))
         connection_list_add(call->connection, LIST_SUBSCRIBING);
     front_wake(call->front, FRONT_PART_listen);
+    front_attend(call->front, FRONT_PART_listen);
     call->front->listening.order.keyspace = true;
     call->front->listening.order.setting_due_ns = 0;
+}
+
+void listen_order_note_stalled(struct connection *connection)
+{
+    connection_list_add(connection, LIST_STALLED);
+    connection->front->listening.order.keyspace = true;
+    front_attend(connection->front, FRONT_PART_listen);
 }
 
 static bool begins_with_subscription(struct span line)
@@ -145,6 +153,8 @@ bool listen_order_notifies(struct front *front, bool writes)
     }
     int64_t events = config_of(front)->heard.chosen[KV_EVENTS] ? config_of(front)->heard.values[KV_EVENTS] : 0;
     order->keyspace = (events & (NOTIFY_KEYSPACE | NOTIFY_KEYEVENT)) != 0;
+    if (order->keyspace)
+        front_attend(front, FRONT_PART_listen);
     return order->keyspace && (writes || (events & NOTIFY_MISS) != 0);
 }
 

@@ -1,4 +1,6 @@
 /* Where the front calls the part `listen` (core/part.h). */
+#include "front/resp/core/front_wrapper.h"
+#include "front/resp/listen/listen_split.h"
 #include "front/resp/listen/listen_state.h"
 #include "front/resp/listen/listen_unnoticed.h"
 
@@ -82,6 +84,67 @@ static void freed(struct connection *connection)
     listener_free(connection);
 }
 
+/* With the front's own commands, these are all that front_may_publish and listen_executed look at. */
+static bool attends_op(const struct command_spec *spec)
+{
+    return (spec->flags & CMD_PUBSUB) != 0 || spec->group == GROUP_SCRIPTING;
+}
+
+static bool attends_connection(const struct connection *connection)
+{
+    return connection->listener != NULL;
+}
+
+static bool attends_all(const struct front *front)
+{
+    return front->listening.order.keyspace;
+}
+
+static enum front_outcome keep_order(struct front_call *call)
+{
+    if (front_op_subscribes(call->spec->op))
+        return front_subscribe(call);
+    if (!front_may_publish(call))
+        return FRONT_PASSED;
+    bool through_default_log = call->group == 0 && call->spec->kind != COMMAND_READ && !topic_of_call(call, &(struct topic){0});
+    return listen_order_holds(call->connection, through_default_log) ? FRONT_STALL : FRONT_PASSED;
+}
+
+static bool lifts_barrier(struct connection *connection, const struct command_spec *spec)
+{
+    return !connection->scatters && listen_may_follow(connection, spec);
+}
+
+static void attempted(const struct front_call *call, const struct front_attempt *attempt)
+{
+    if (call->front->door.notices_wanted != 0 && attempt->done && call->spec != NULL)
+        listen_executed(call, attempt->submitted);
+}
+
+/* The write that ends the wait of an XREAD invalidates its stream, and has no notice of what the waiter reads. */
+static void track_awaited_streams(struct connection *connection, const struct slot *slot)
+{
+    struct command command;
+    if (slot->op != OP_XREAD || !command_open(buffer_span(&connection->blocking), &command) ||
+        (command.flags & KV_FLAG_TRACKED) == 0)
+        return;
+    struct command_keys keys = command_keys_of(command_by_op(command.op), &command);
+    for (struct span key; command_keys_next(&keys, &key);)
+        listen_track(connection, key);
+}
+
+static bool keep_cache_right(struct connection *connection, uint32_t sequence, const struct answer *answer)
+{
+    if (answer->unnoticed) {
+        listen_unnoticed(connection, sequence);
+    } else if (connection->listener != NULL && answer->kind == ANSWER_VALUE) {
+        listen_split_answer(connection, sequence, answer->group);
+        if (connection->held)
+            track_awaited_streams(connection, connection_slot(connection, sequence));
+    }
+    return false;
+}
+
 const struct front_part listen_front_part = {
     .name = "listen",
     .front_size = sizeof(struct listen_front),
@@ -91,8 +154,16 @@ const struct front_part listen_front_part = {
     .turn[PHASE_ENDS] = turn,
     .next_ns = next_ns,
     .is_idle = is_idle,
+    .on_connection[CONNECTION_STALLED] = listen_order_note_stalled,
     .on_connection[CONNECTION_ANSWERED] = answered,
     .on_connection[CONNECTION_FREED] = freed,
-    .admit = admit,
-    .route = route,
+    .gate[GATE_ADMIT] = admit,
+    .gate[GATE_ROUTE] = route,
+    .attends_op = attends_op,
+    .attends_connection = attends_connection,
+    .attends_all = attends_all,
+    .gate[GATE_GROUP] = keep_order,
+    .lifts_barrier = lifts_barrier,
+    .attempted = attempted,
+    .hear[ANSWER_LEAVES] = keep_cache_right,
 };

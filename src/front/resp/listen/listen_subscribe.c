@@ -5,7 +5,6 @@
 #include "front/resp/core/front_text.h"
 #include "front/resp/handover/handover_client.h"
 #include "front/resp/listen/listen_events.h"
-#include "front/resp/sentinel/sentinel.h"
 #include "front/resp/topics/topics.h"
 #include "node/node_members.h"
 #include "service/kv/call/kv_glob.h"
@@ -146,8 +145,6 @@ struct slot *front_submit_subscribing(struct front_call *call)
 
 enum front_outcome front_subscribe(struct front_call *call)
 {
-    if (sentinel_takes(call))
-        return sentinel_subscription(call);
     if (!front_may_subscribe(call))
         return FRONT_STALL;
     buffer_clear(&call->front->other);

@@ -58,6 +58,7 @@ static struct listener *listener_of(struct connection *connection)
         return NULL;
     listener->names.pool = &front->listening.pool;
     buffer_init(&listener->deferred, front->heap);
+    connection_attend(connection, FRONT_PART_listen);
     return connection->listener = listener;
 }
 

@@ -203,6 +203,8 @@ bool listen_allows(const struct front_call *call, struct buffer *reply);
 bool listen_may_follow(struct connection *connection, const struct command_spec *spec);
 /* The command subscribes or unsubscribes, now or once it can. */
 void listen_order_expect(const struct front_call *call);
+/* Its input waits, and may hold a subscription for which publishers must wait too. */
+void listen_order_note_stalled(struct connection *connection);
 /* Can a write, or else a read, cause a keyspace notification? Ask only while `order.keyspace` is set. */
 bool listen_order_notifies(struct front *front, bool writes);
 /* Before a command that may publish, or counts subscribers. True: it has to wait, and `stall` is set. */

@@ -115,6 +115,7 @@ static bool push(const struct front_call *call)
     entry->sets_level = call->spec->op == OP_CONFIG_SET && has_word(call, "loglevel");
     entry->next = connection->audited;
     connection->audited = entry;
+    connection_attend(connection, FRONT_PART_log);
     return true;
 }
 
@@ -156,11 +157,6 @@ void audit_forget(struct connection *connection)
 }
 
 /* ---- executing ---- */
-
-struct audit_attempt audit_attempt_begin(const struct connection *connection)
-{
-    return (struct audit_attempt){connection->front->errors, connection->pending};
-}
 
 /* Does the service get a part of this command that a transaction has just collected? */
 static bool travels(const struct front_call *call)
@@ -206,17 +202,16 @@ static void end_transaction(struct connection *connection, bool submitted)
         await_reply(connection, entry);
 }
 
-void audit_attempt_end(const struct front_call *call, struct audit_attempt attempt, bool done)
+void audit_attempted(const struct front_call *call, const struct front_attempt *attempt)
 {
     struct connection *connection = call->connection;
     const struct errand *errand = connection->errand;
-    bool submitted = connection->pending > attempt.pending;
-    if (head_is(connection, STAGE_PRESENT) && done)
-        end_present(call, call->front->errors > attempt.errors, submitted);
+    if (head_is(connection, STAGE_PRESENT) && attempt->done)
+        end_present(call, attempt->failed, attempt->submitted);
     else if (head_is(connection, STAGE_PRESENT))
         connection->audited->asked |= errand != NULL && errand->sent && !errand->read;
-    if (done && !front_multi_open(connection))
-        end_transaction(connection, submitted);
+    if (attempt->done && !front_multi_open(connection))
+        end_transaction(connection, attempt->submitted);
 }
 
 void audit_executed_locally(const struct front_call *call, bool failed)

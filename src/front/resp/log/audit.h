@@ -17,6 +17,7 @@
 struct answer;
 struct connection;
 struct front;
+struct front_attempt;
 struct front_call;
 
 enum { AUDIT_COMMAND_SIZE = 600, AUDIT_USER_SIZE = 280 };
@@ -49,13 +50,8 @@ bool audit_covers(uint16_t op);
 bool audit_would_overtake(const struct front_call *call);
 /* The connection may give this command, which is about to be executed or collected. */
 void audit_describe(const struct front_call *call);
-/* Around each attempt to execute a command. `done`: it has not stalled. */
-struct audit_attempt {
-    uint64_t errors;
-    uint32_t pending;
-};
-struct audit_attempt audit_attempt_begin(const struct connection *connection);
-void audit_attempt_end(const struct front_call *call, struct audit_attempt attempt, bool done);
+/* After each attempt to execute a command. */
+void audit_attempted(const struct front_call *call, const struct front_attempt *attempt);
 
 /* The node has answered the request in that slot for good. */
 void audit_answered(struct connection *connection, uint32_t sequence, const struct answer *answer);

@@ -24,12 +24,32 @@ static enum front_outcome route(struct front_call *call)
     return audit_would_overtake(call) ? front_stall(call->connection, STALL_BARRIER) : FRONT_PASSED;
 }
 
+static bool attends_op(const struct command_spec *spec)
+{
+    return audit_covers(spec->op);
+}
+
+static bool attends_connection(const struct connection *connection)
+{
+    return connection->audited != NULL;
+}
+
+static bool hear_outcome(struct connection *connection, uint32_t sequence, const struct answer *answer)
+{
+    audit_answered(connection, sequence, answer);
+    return false;
+}
+
 const struct front_part log_front_part = {
     .name = "log",
     .front_size = sizeof(struct audit),
     .turn[PHASE_LOOKS] = turn,
     .is_idle = is_idle,
     .on_connection[CONNECTION_FREED] = audit_forget,
-    .admit = admit,
-    .route = route,
+    .gate[GATE_ADMIT] = admit,
+    .gate[GATE_ROUTE] = route,
+    .attends_op = attends_op,
+    .attends_connection = attends_connection,
+    .attempted = audit_attempted,
+    .hear[ANSWER_FINAL] = hear_outcome,
 };

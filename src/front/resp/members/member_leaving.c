@@ -53,7 +53,7 @@ void front_supersede(struct front *front)
         struct connection *connection = front->places[place].connection;
         if (connection == NULL || connection->gone)
             continue;
-        connection->lacks |= LACKS_SEAT;
+        connection_lack(connection, LACKS_SEAT);
         if (connection->pending > 0 || connection->coordinator != NULL || listener_subscribes(connection))
             connection_break(connection);
     }

@@ -10,7 +10,7 @@ static int64_t next_ns(const struct front *front)
 static void accepted(struct connection *connection)
 {
     if (front_leaves(connection->front) || members_of(connection->front)->superseded)
-        connection->lacks |= LACKS_SEAT;
+        connection_lack(connection, LACKS_SEAT);
 }
 
 static enum front_outcome admit(struct front_call *call)
@@ -24,6 +24,11 @@ static bool is_idle(const struct front *front)
     return !route_rosters_changed(&front->access);
 }
 
+static bool attends_connection(const struct connection *connection)
+{
+    return (connection->lacks & LACKS_SEAT) != 0;
+}
+
 const struct front_part members_front_part = {
     .name = "members",
     .front_size = sizeof(struct members_state),
@@ -31,5 +36,6 @@ const struct front_part members_front_part = {
     .next_ns = next_ns,
     .is_idle = is_idle,
     .on_connection[CONNECTION_ACCEPTED] = accepted,
-    .admit = admit,
+    .gate[GATE_ADMIT] = admit,
+    .attends_connection = attends_connection,
 };

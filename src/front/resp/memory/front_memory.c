@@ -23,7 +23,8 @@ void front_look_at_memory(struct front *front)
     front->full = memory == MEMORY_FULL;
     front->memory_flags = flags_of(memory);
     front->memory_varies = node_memory_varies(front->node);
-    front->checks_memory = front->full || front->memory_varies;
+    if (front->full || front->memory_varies || front->options.memory_bytes_max != 0)
+        front_attend(front, FRONT_PART_memory);
 }
 
 uint16_t front_memory_flags(const struct front *front, uint32_t group)

@@ -42,6 +42,23 @@ static enum front_outcome route(struct front_call *call)
     return front_takes_node_memory(call) ? front_node_memory(call) : FRONT_PASSED;
 }
 
+static bool attends_all(const struct front *front)
+{
+    return front->full || front->memory_varies || front->options.memory_bytes_max != 0;
+}
+
+static enum front_outcome resume(struct front_call *call)
+{
+    front_choose_memory(call);
+    return FRONT_PASSED;
+}
+
+static enum front_outcome weigh(struct front_call *call)
+{
+    bool goes = call->front->options.memory_bytes_max == 0 || growth_admit(call, call->group, call->size);
+    return goes ? FRONT_PASSED : FRONT_STALL;
+}
+
 const struct front_part memory_front_part = {
     .name = "memory",
     .front_size = sizeof(struct growth_claims),
@@ -49,6 +66,9 @@ const struct front_part memory_front_part = {
     .free = free_state,
     .turn[PHASE_LOOKS] = turn,
     .holds_update = holds_update,
-    .admit = admit,
-    .route = route,
+    .gate[GATE_ADMIT] = admit,
+    .gate[GATE_ROUTE] = route,
+    .attends_all = attends_all,
+    .gate[GATE_RESUME] = resume,
+    .gate[GATE_SUBMIT] = weigh,
 };

@@ -46,6 +46,7 @@ enum front_outcome front_multi(struct front_call *call)
     if (transaction == NULL)
         return no_memory(call);
     transaction->open = true;
+    connection_attend(call->connection, FRONT_PART_multi);
     transaction->db = call->connection->caller.db;
     return answer(call, "OK");
 }

@@ -34,7 +34,7 @@ static enum front_outcome route(struct front_call *call)
     return front_multi_collects(call) ? collect(call) : FRONT_PASSED;
 }
 
-static struct span hear(struct connection *connection, const struct slot *slot, const struct answer *answer,
+static struct span interpret(struct connection *connection, const struct slot *slot, const struct answer *answer,
                         struct span value)
 {
     (void)answer;
@@ -45,12 +45,22 @@ static struct span hear(struct connection *connection, const struct slot *slot, 
     return slot->meaning == MEANING_EXEC && is_last ? front_exec_answer(connection, value) : value;
 }
 
+static bool hear_count(struct connection *connection, uint32_t sequence, const struct answer *answer)
+{
+    if (connection_slot(connection, sequence)->kind != SLOT_WAIT)
+        return false;
+    front_wait_answer(connection, sequence, answer);
+    return true;
+}
+
 const struct front_part multi_front_part = {
     .name = "multi",
     .connection_size = sizeof(struct multi_client),
     .on_connection[CONNECTION_BROKEN] = front_wait_free,
     .on_connection[CONNECTION_FREED] = front_wait_free,
-    .take = take,
-    .route = route,
-    .hear = hear,
+    .gate[GATE_TAKE] = take,
+    .gate[GATE_ROUTE] = route,
+    .interpret = interpret,
+    .attends_connection = front_multi_open,
+    .hear[ANSWER_LEAVES] = hear_count,
 };

@@ -43,8 +43,8 @@ static bool name_take(struct connection *connection, struct span name)
             return false;
         memcpy(copy, name.data, name.size);
     }
-    heap_free(heap, login_of(connection)->name);
-    login_of(connection)->name = copy;
+    heap_free(heap, connection->user_name);
+    connection->user_name = copy;
     return true;
 }
 
@@ -69,7 +69,7 @@ static bool welcome(struct connection *connection, struct known_user *user, cons
 static void log_out(struct connection *connection)
 {
     (void)name_take(connection, span_string(USER_DEFAULT));
-    connection->lacks |= LACKS_LOGIN;
+    connection_lack(connection, LACKS_LOGIN);
     rights_bind(connection, &connection->front->rights.nobody);
 }
 
@@ -137,7 +137,7 @@ bool front_login_review(struct connection *connection)
         return true;
     }
     bool may_stay = front_has_password(connection->front) && !login->carried &&
-                    (login->on_trial || login->name == NULL);
+                    (login->on_trial || connection->user_name == NULL);
     log_out(connection);
     return may_stay && connection->listener == NULL && !front_multi_open(connection) && !connection->blocks &&
            connection->tie == 0 && connection->coordinator == NULL && connection->errand == NULL;

@@ -123,8 +123,6 @@ bool limits_have_place(const struct connection *connection, const struct known_u
 void limits_refuse_place(struct front *front, const struct known_user *user, struct buffer *reply);
 /* Ends a new connection that is one too many of its address. */
 void limits_check_address(struct connection *connection);
-/* Closes one that sends on and on, and does not read. */
-void limits_check_input(struct connection *connection);
 void limits_print_stats(const struct front *front, struct buffer *out);
 
 /* ---- rights_memory.c ---- */

@@ -46,7 +46,7 @@ void limits_apply(struct connection *connection)
                    front->rights.client_rate_max != 0 || !front->rights.users.confirmed;
     connection->lacks &= (uint8_t)~LACKS_FREEDOM;
     if (watched && user != &front->rights.owner)
-        connection->lacks |= LACKS_FREEDOM;
+        connection_lack(connection, LACKS_FREEDOM);
     consistency_review(connection);
 }
 
@@ -55,13 +55,6 @@ void limits_apply_all(struct front *front)
     for (uint32_t place = 0; place < front->place_count; place++)
         if (front->places[place].connection != NULL)
             limits_apply(front->places[place].connection);
-}
-
-void limits_check_input(struct connection *connection)
-{
-    if (connection->stall == STALL_OUTPUT && !connection->embedded &&
-        resp_parser_kept(&connection->parser) > connection->limits->query_bytes_max + connection->output_bytes_max)
-        connection_break_slow(connection);
 }
 
 static bool refuse(struct front *front, enum user_limit limit, const struct known_user *user, struct buffer *reply)

@@ -1,5 +1,6 @@
 /* Where the front calls the part `rights` (core/part.h). */
 #include "base/compare.h"
+#include "front/resp/rights/rights_etcd.h"
 #include "front/resp/rights/rights_sessions.h"
 #include "front/resp/rights/rights_state.h"
 
@@ -10,8 +11,9 @@ static void log_out(struct connection *connection)
 
 static void free_login(struct connection *connection)
 {
-    heap_free(connection->front->heap, login_of(connection)->name);
+    heap_free(connection->front->heap, connection->user_name);
     heap_free(connection->front->heap, login_of(connection)->hash);
+    connection->user_name = NULL;
     *login_of(connection) = (struct login){0};
 }
 
@@ -54,6 +56,11 @@ static bool is_idle(const struct front *front)
     return rights_are_idle(front) && rights_sessions_are_idle(front);
 }
 
+static bool attends_connection(const struct connection *connection)
+{
+    return (connection->lacks & (LACKS_LOGIN | LACKS_FREEDOM)) != 0;
+}
+
 const struct front_part rights_front_part = {
     .name = "rights",
     .front_size = sizeof(struct session_sweep),
@@ -68,5 +75,7 @@ const struct front_part rights_front_part = {
     .on_connection[CONNECTION_EMBEDDED] = front_login_begin,
     .on_connection[CONNECTION_BROKEN] = log_out,
     .on_connection[CONNECTION_FREED] = free_login,
-    .admit = admit,
+    .gate[GATE_ADMIT] = admit,
+    .attends_op = rights_etcd_may_close,
+    .attends_connection = attends_connection,
 };

@@ -7,7 +7,6 @@
 
 /* Commands are named by their ordinal on the connection, since one that stalls is looked at several times. */
 struct login {
-    char *name;       /* NULL: "default" */
     bool on_trial;    /* the users were not confirmed when it gave the password of this hash */
     bool carried;     /* from an earlier process */
     uint32_t spared;  /* a digest of how its user logs in, since this connection itself has changed that; or 0 */

@@ -21,6 +21,6 @@ const struct front_part secrets_front_part = {
     .turn[PHASE_ASKS] = turn,
     .next_ns = secrets_next_ns,
     .is_idle = is_idle,
-    .admit = password_admit,
-    .route = password_route,
+    .gate[GATE_ADMIT] = password_admit,
+    .gate[GATE_ROUTE] = password_route,
 };

@@ -8,6 +8,11 @@ static bool is_idle(const struct front *front)
     return routes_of(front)->version == 0 && routes_of(front)->runners == NULL && routes_of(front)->link == NULL;
 }
 
+static bool attends_op(const struct command_spec *spec)
+{
+    return spec->op == OP_ROUTE_SET || spec->op == OP_ROUTE_DEL;
+}
+
 const struct front_part routes_front_part = {
     .name = "routes",
     .front_size = sizeof(struct running_routes),
@@ -15,5 +20,7 @@ const struct front_part routes_front_part = {
     .turn[PHASE_ENDS] = routes_turn,
     .next_ns = routes_next_ns,
     .is_idle = is_idle,
-    .route = routes_take_change,
+    .gate[GATE_ROUTE] = routes_take_change,
+    .attends_op = attends_op,
+    .flags_of = routes_flags,
 };

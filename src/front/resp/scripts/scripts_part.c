@@ -49,7 +49,21 @@ static bool init(struct front *front)
     return true;
 }
 
+/* A script has just ended. This reply is its own, unless its request had timed out. */
+static bool claim_script(struct connection *connection, uint32_t sequence, const struct answer *answer)
+{
+    if (!connection->front->script_unclaimed)
+        return false;
+    uint16_t op = sequence != connection->tail ? connection_slot(connection, sequence)->op : 0;
+    bool own = op == OP_EXEC || command_wraps(op) || front_runs_script(command_by_op(op));
+    connection->front->script_unclaimed = false;
+    rights_log_claim(connection);
+    audit_claim(connection->front, own ? connection : NULL, answer);
+    return false;
+}
+
 const struct front_part scripts_front_part = {
     .name = "scripts",
     .init = init,
+    .hear[ANSWER_ARRIVES] = claim_script,
 };

@@ -30,6 +30,11 @@ static int64_t look_ns(const struct front *front)
     return sentinel_of(front)->sentinel_ns;
 }
 
+static bool attends_op(const struct command_spec *spec)
+{
+    return front_op_subscribes(spec->op);
+}
+
 const struct front_part sentinel_front_part = {
     .name = "sentinel",
     .front_size = sizeof(struct sentinel_state),
@@ -39,5 +44,6 @@ const struct front_part sentinel_front_part = {
     .next_ns = next_ns,
     .is_idle = is_idle,
     .look_ns = look_ns,
-    .admit = admit,
+    .gate[GATE_ADMIT] = admit,
+    .attends_op = attends_op,
 };

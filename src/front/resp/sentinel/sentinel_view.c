@@ -157,7 +157,7 @@ static struct reach list_nodes(struct front *front, const struct node_group_stat
                                  .heard_ns = front->now_ns,
                                  .stored_index = status->member.last_index};
     const char *own = front->options.client_address;
-    set_addresses(&node, span_string(own != NULL ? own : ""), span_string(config_of(front)->tls_address));
+    set_addresses(&node, span_string(own != NULL ? own : ""), span_string(front->tls_address));
     view->count = 0;
     view->member_count = !names_members || member;
     if (!names_members || member || node_is_replica(front->node, node.number))

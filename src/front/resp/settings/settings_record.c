@@ -134,6 +134,7 @@ void settings_record_apply(struct front *front)
     bool waits = !settings->confirmed && !knows_limit(settings);
     if (!settings->has_own_maxmemory)
         front->options.memory_bytes_max = waits ? 0 : (uint64_t)maxmemory_in(settings, &record);
+    front_attend(front, FRONT_PART_memory);
 }
 
 bool cluster_settings_allow_eviction(const struct front *front)

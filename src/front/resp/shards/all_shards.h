@@ -5,7 +5,6 @@
  *
  *     all_shards.c       that errand
  *     shard_cover.c      its gaps and overlaps
- *     shard_wrap.c       the question to one shard, and its answer
  *     shard_scan.c       SCAN
  *     join.c             from the answers of all to one
  *     shard_figures.c    INFO keyspace and DEBUG DIGEST
@@ -14,6 +13,7 @@
 #define LOCKSTEP_FRONT_SHARDS_ALL_SHARDS_H
 
 #include "front/resp/core/front_errand.h"
+#include "front/resp/core/shard_wrap.h"
 #include "node/node_shards.h"
 
 /* This is true from the moment at which the first split is reserved, since `default` may lose its keys at any time. */
@@ -39,17 +39,6 @@ enum front_outcome all_shards_scan(struct front_call *call, front_control *then)
 /* Turns an errand to the shards that have keys in those slots. Its reads cover exactly the keys of those slots.
  * False: no memory. */
 bool all_shards_address(struct connection *connection, struct shard_area area);
-
-/* Makes `out` the command that asks a shard to execute `inner` and to say which keys it has. `scope` may be NULL.
- * False: no memory. */
-bool all_shards_wrap(struct span inner, bool read, const struct shard_scope *scope, struct buffer *out);
-/* Of the array that answers such a command. */
-struct covered {
-    uint32_t first_slot, end_slot, heir;
-    struct span answer;
-    struct span areas; /* empty unless prefixes are kept together */
-};
-struct covered all_shards_covered(struct span answer);
 
 /* Is it an INFO keyspace or a DEBUG DIGEST that this node cannot answer from its own copies? */
 bool shard_figures_are_wanted(const struct front_call *call);

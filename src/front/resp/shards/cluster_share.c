@@ -7,12 +7,6 @@
 #include "front/resp/core/topology/slot_map.h"
 #include "service/directory/directory_shards.h"
 
-bool cluster_speaks_for_itself(const struct connection *connection)
-{
-    return cluster_mode_of(connection) == CLIENT_MODE_CLUSTER &&
-           directory_is_sharded(node_directory(connection->front->node));
-}
-
 /* False: the connection sees all keys. */
 static bool sees_share(const struct connection *connection, struct slot_map *map)
 {

@@ -308,6 +308,6 @@ const struct front_part sync_front_part = {
     .front_size = sizeof(struct snapshot),
     .connection_size = sizeof(struct sync_client),
     .on_connection[CONNECTION_BROKEN] = forget,
-    .unknown = take_replconf,
-    .route = route,
+    .gate[GATE_UNKNOWN] = take_replconf,
+    .gate[GATE_ROUTE] = route,
 };

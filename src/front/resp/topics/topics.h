@@ -18,12 +18,6 @@ extern const struct topic_door topic_door;
 
 #define TOPIC_IN_TRANSACTION                                                                                           \
     "ERR the channel belongs to a topic, which takes no PUBLISH in a transaction; send it alone"
-
-/* Is it a PUBLISH to a channel of a topic? */
-static inline bool topic_of_call(const struct front_call *call, struct topic *out)
-{
-    return call->spec->op == OP_PUBLISH && kv_topic_of(node_topics(call->front->node), call_argument(call, 1), out);
-}
 enum front_outcome topic_publish(struct front_call *call, const struct topic *topic);
 /* Could a subscription of that kind and name bring messages of a topic? */
 bool topic_is_heard_by(const struct front *front, unsigned kind, struct span name);

@@ -28,6 +28,7 @@ struct coordinator *coordinator_create(struct connection *connection)
     struct front *front = connection->front;
     struct coordinator *coordinator = connection->coordinator = heap_alloc_zero(front->heap, sizeof *coordinator);
     if (coordinator != NULL) {
+        connection_attend(connection, FRONT_PART_tx);
         coordinator->front = front;
         coordinator->connection = connection;
         buffer_init(&coordinator->reading.error, front->heap);

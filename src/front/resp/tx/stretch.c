@@ -21,14 +21,6 @@
 enum { STRETCH_COMMAND_BYTES_MAX = 4096, STRETCH_COMMANDS_MAX = 1024, STRETCH_COMMANDS_MIN = 3 };
 enum { LEADS = 4 }; /* so many stretches in a row may be begun in vain */
 
-/* The others behave differently inside a transaction. */
-bool stretch_suits(const struct command_spec *spec)
-{
-    return spec != NULL && spec->kind != COMMAND_FRONT && spec->first_key != 0 && tx_may_step(spec) &&
-           (spec->flags & (CMD_BLOCKING | CMD_PUBSUB)) == 0 && spec->group != GROUP_SCRIPTING && spec->op != OP_SORT &&
-           spec->op != OP_SORT_RO && spec->op != OP_ONCE_ACK && !front_wrapper_encodes(spec->op);
-}
-
 /* A stretch that waits for its batch takes more commands, unless one that the front has answered lies in between. */
 static bool may_grow(const struct connection *connection)
 {
@@ -83,6 +75,7 @@ enum front_outcome stretch_add(struct front_call *call, uint32_t group)
         connection->stretch_group = GROUP_SEVERAL;
     connection->stretch++;
     connection->gathers = connection->barrier = true;
+    connection_attend(connection, FRONT_PART_tx);
     connection->deferred++;
     connection->caller.updates++;
     call->collected = true;
@@ -91,12 +84,11 @@ enum front_outcome stretch_add(struct front_call *call, uint32_t group)
 
 enum front_outcome stretch_join(struct front_call *call)
 {
-    uint32_t group;
-    if (front_route(call->connection, call->spec, &call->words, &group) != NULL || !stretch_takes(call, group))
+    if (!stretch_takes(call, call->group))
         return front_stall(call->connection, STALL_BARRIER);
     if (front_may_publish(call) && listen_order_holds(call->connection, false))
         return FRONT_STALL;
-    return stretch_add(call, group);
+    return stretch_add(call, call->group);
 }
 
 enum stretch_way stretch_run(struct connection *connection)

@@ -71,10 +71,11 @@ enum front_outcome tx_span_encoded(struct front_call *call, struct span command)
 const char *tx_span(struct connection *connection, uint32_t sequence, struct span command);
 /* The same for a command whose script has strayed from its shard (drive/drive.h). */
 const char *tx_span_driven(struct connection *connection, uint32_t sequence, struct span command);
+/* Like errand_ask, as one transaction over the groups that the command needs. The errand keeps only its first part, which gets
+ * the answer. The connection must have no transaction. */
+enum front_outcome errand_transact(struct front_call *call, front_control *then);
 
 /* stretch.c */
-/* May a command of that kind be part of a stretch? `spec` may be NULL. */
-bool stretch_suits(const struct command_spec *spec);
 /* May the call begin or join a stretch? */
 bool stretch_takes(const struct front_call *call, uint32_t group);
 enum front_outcome stretch_add(struct front_call *call, uint32_t group);

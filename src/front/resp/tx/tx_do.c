@@ -3,6 +3,7 @@
 
 #include "front/resp/clients/clients_state.h"
 #include "front/resp/core/front_text.h"
+#include "front/resp/core/front_wrapper.h"
 #include "front/resp/tx/coordinator.h"
 
 bool tx_do_may_reconnect(const struct connection *connection)
@@ -40,7 +41,7 @@ enum front_outcome tx_do_admit(struct front_call *call)
 {
     struct coordinator *coordinator = call->connection->coordinator;
     bool is_open = coordinator != NULL && coordinator->depth > 0;
-    if (tx_do_marks(call))
+    if (front_has_tx_do(call))
         return is_open ? FRONT_PASSED : refuse_outside(call);
     if (is_open && coordinator->needs_do && (call->spec->op == OP_TX_BEGIN || tx_takes(call)))
         return refuse_unmarked(call, coordinator);

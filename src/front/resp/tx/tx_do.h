@@ -12,20 +12,6 @@
 
 #include "front/resp/core/front_internal.h"
 
-static inline bool tx_do_marks(const struct front_call *call)
-{
-    const struct preview *preview = call->preview;
-    return preview != NULL && preview->spec != NULL && preview->spec->op == OP_TX_DO && preview->words.count > 1;
-}
-
-/* For a call as it came. */
-static inline void tx_do_unwrap(struct front_call *call)
-{
-    if (tx_do_marks(call))
-        call->words = (struct resp_command){call->words.base, call->words.pieces + 1, call->words.count - 1,
-                                            call->words.size};
-}
-
 bool tx_do_may_reconnect(const struct connection *connection);
 /* Refuses a marked command outside a transaction, and one that lacks a mark that it needs. */
 enum front_outcome tx_do_admit(struct front_call *call);

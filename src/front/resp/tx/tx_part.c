@@ -1,4 +1,5 @@
 /* Where the front calls the part `tx` (core/part.h). */
+#include "front/resp/core/front_wrapper.h"
 #include "front/resp/tx/drive/drive.h"
 #include "front/resp/shards/all_shards.h"
 #include "front/resp/tx/tx.h"
@@ -50,6 +51,60 @@ static enum front_outcome route(struct front_call *call)
     return FRONT_DONE;
 }
 
+static bool may_have_patterns(uint16_t op)
+{
+    return op == OP_SORT || op == OP_SORT_RO || command_wraps(op);
+}
+
+static bool may_run_script(const struct command_spec *spec)
+{
+    return spec->group == GROUP_SCRIPTING || command_wraps(spec->op);
+}
+
+static bool attends_op(const struct command_spec *spec)
+{
+    return may_have_patterns(spec->op) || may_run_script(spec) || spec->op == OP_ONCE_ACK;
+}
+
+static bool attends_connection(const struct connection *connection)
+{
+    return connection->coordinator != NULL || connection->gathers || connection->leads > 0;
+}
+
+static enum front_outcome span_groups(struct front_call *call)
+{
+    if (call->connection->gathers)
+        return front_stall(call->connection, STALL_BARRIER);
+    return tx_spans(call) ? tx_span_call(call) : tx_is_spanning_script(call) ? tx_script(call) : FRONT_PASSED;
+}
+
+static enum front_outcome look_beyond_group(struct front_call *call)
+{
+    if (call->connection->gathers)
+        return stretch_join(call);
+    if ((may_have_patterns(call->spec->op) && tx_spans(call)) ||
+        (may_run_script(call->spec) && tx_script_has_strayed(call)))
+        return tx_span_call(call);
+    return call->spec->op == OP_ONCE_ACK && tx_ack_may_span(call, call->group) ? tx_ack(call, call->group) : FRONT_PASSED;
+}
+
+static enum front_outcome lead_stretch(struct front_call *call)
+{
+    bool leads = call->connection->leads > 0 && connection_unanswered(call->connection) == 0;
+    return leads && stretch_takes(call, call->group) ? stretch_add(call, call->group) : FRONT_PASSED;
+}
+
+static enum front_outcome begin_stretch(struct front_call *call)
+{
+    bool changes_group = call->connection->caller.group != call->group && call->connection->pending > 0;
+    return changes_group && stretch_takes(call, call->group) ? stretch_add(call, call->group) : FRONT_PASSED;
+}
+
+static bool lifts_barrier(struct connection *connection, const struct command_spec *spec)
+{
+    return connection->gathers && stretch_suits(spec);
+}
+
 const struct front_part tx_front_part = {
     .name = "tx",
     .front_size = sizeof(struct tx_front),
@@ -59,9 +114,18 @@ const struct front_part tx_front_part = {
     .next_ns = next_ns,
     .is_idle = is_idle,
     .on_connection[CONNECTION_REFUSED] = tx_refused,
+    .on_connection[CONNECTION_DEFERS] = defer_go_on,
     .on_connection[CONNECTION_HAS_MEMORY] = resume_deferred,
     .on_connection[CONNECTION_FREED] = tx_abandon,
-    .admit = tx_do_admit,
-    .take = take,
-    .route = route,
+    .gate[GATE_ADMIT] = tx_do_admit,
+    .gate[GATE_TAKE] = take,
+    .gate[GATE_ROUTE] = route,
+    .attends_op = attends_op,
+    .attends_connection = attends_connection,
+    .gate[GATE_NO_GROUP] = span_groups,
+    .gate[GATE_GROUP] = look_beyond_group,
+    .gate[GATE_DIVERT] = lead_stretch,
+    .gate[GATE_BEHIND] = begin_stretch,
+    .lifts_barrier = lifts_barrier,
+    .hear[ANSWER_DOUBTED] = defer_hears,
 };

@@ -2,6 +2,7 @@
  *
  * The transaction is planned from the encoded command, and keeps a copy of it. If a split aborts the transaction, the
  * coordinator plans the copy again as a new one, and the client notices nothing. */
+#include "front/resp/core/front_errand.h"
 #include "front/resp/tx/span_wait.h"
 #include "front/resp/groups/front_group.h"
 #include "front/resp/core/front_text.h"
@@ -194,4 +195,30 @@ enum front_outcome tx_span_call(struct front_call *call)
                                                                    : front_group_error(call, no_memory);
     buffer_free(&command);
     return outcome;
+}
+
+enum front_outcome errand_transact(struct front_call *call, front_control *then)
+{
+    struct connection *connection = call->connection;
+    struct errand *errand = connection->errand;
+    struct errand_part *part = &errand->parts[0];
+    if (errand->command.size == 0)
+        return front_refuse(call, "OOM no memory left to hold the request");
+    while (errand->count > 1)
+        errand_remove_part(errand, errand->count - 1);
+    buffer_clear(&part->answer);
+    errand->read = false;
+    errand->then = then;
+    errand->sent = true;
+    if (!errand_add_slot(connection, part)) {
+        connection_break(connection);
+        return FRONT_STALL;
+    }
+    const char *error = tx_span(connection, part->sequence, buffer_span(&errand->command));
+    if (error != NULL) {
+        connection_answer(connection, part->sequence, span_string("_\r\n"));
+        return front_refuse(call, error);
+    }
+    connection->pending++;
+    return errand_go_on(call);
 }

@@ -6,7 +6,6 @@
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/core/topology/front_copies.h"
-#include "front/resp/members/membership.h"
 #include "node/capabilities.h"
 #include "node/node_shards.h"
 

@@ -2,8 +2,6 @@
 #include "front/resp/core/topology/slot_map.h"
 
 #include "base/time.h"
-#include "front/resp/cluster/cluster.h"
-#include "front/resp/cluster/cluster_state.h"
 #include "front/resp/core/front_text.h"
 #include "node/capabilities.h"
 #include "node/node_shards.h"
@@ -41,7 +39,7 @@ static struct map_node own_node(const struct connection *asker, const struct slo
     set_address(asker, &self, front_own_address(asker));
     if (self.port == 0)
         set_address(asker, &self, span_string(asker->local));
-    if (cluster_client_of(asker)->at_cluster_port ||
+    if (asker->at_cluster_port ||
         (prefers_cluster_ports(asker, map) && front->options.cluster_port != 0))
         self.port = front->options.advertised_cluster_port;
     return self;
@@ -62,7 +60,7 @@ static struct map_node peer_node(const struct connection *asker, const struct sl
         .id = peer->node, .reached = slot_map_reaches(front, peer), .heard_ns = peer->last_heard_ns};
     node.only_reads = node_is_replica(front->node, node.id);
     set_address(asker, &node, front_peer_address(asker, peer));
-    bool keeps_port = peer->cluster_mode && (!cluster_client_of(asker)->at_cluster_port || peer->cluster_port == 0);
+    bool keeps_port = peer->cluster_mode && (!asker->at_cluster_port || peer->cluster_port == 0);
     bool changes_port = cluster_mode_of(asker) == CLIENT_MODE_CLUSTER
                             ? !keeps_port
                             : peer->cluster_port != 0 && prefers_cluster_ports(asker, map);
