@@ -52,7 +52,7 @@ enum front_outcome front_save(struct front_call *call)
     if (!node_can(front->node)->keep_data)
         return front_refuse(call, NO_DATA);
     if (connection_unanswered(connection) > 0)
-        return front_stall(connection, STALL_BARRIER);
+        return front_stall(connection, &for_answers);
     if (connection->until_ns == 0) {
         connection->until_ns = front_clock_ns(front, front->now_ns) + BEGIN_NS_MAX;
         ask(front);

@@ -80,7 +80,7 @@ enum front_outcome front_group_ask(struct front_call *call)
     struct front *front = call->front;
     struct span name = call_argument(call, 1);
     if (connection_unanswered(call->connection) > 0)
-        return front_stall(call->connection, STALL_BARRIER);
+        return front_stall(call->connection, &for_answers);
     const struct directory_group *listed = directory_find(node_directory(front->node), name);
     if (listed == NULL && !span_equal(name, span_string("default")))
         return front_group_error(call, "ERR there is no group of that name; GROUP.LIST names those that there are");

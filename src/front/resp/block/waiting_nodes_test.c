@@ -159,7 +159,7 @@ static void a_client_that_waits_for_the_users_is_not_idle(void **state)
     struct connection *subscriber = connect_to(3);
     send_to(subscriber, "SUBSCRIBE c");
     pass(4000);
-    assert_int_equal(subscriber->stall, STALL_USERS);
+    assert_true(is_parked(subscriber, PARK_USERS));
     join_third();
     hears(subscriber, "* subscribe $1 c :1");
 }

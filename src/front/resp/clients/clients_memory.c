@@ -45,7 +45,7 @@ static void evict(struct connection *connection, uint64_t limit)
 {
     struct front *front = connection->front;
     front->counters.evicted++;
-    if (connection->stall != STALL_NONE || connection_unanswered(connection) > 0 || connection->output.size > 0 ||
+    if (connection->stall.reason != NULL || connection_unanswered(connection) > 0 || connection->output.size > 0 ||
         connection->listener != NULL) {
         connection_break(connection); /* it would keep its memory until it has read the error */
         return;

@@ -37,8 +37,8 @@ static void sweep(struct front *front)
         int64_t idle_ns = front->now_ns - connection->active_ns;
         if (idle_ns > IDLE_NS)
             connection_shrink(connection);
-        bool is_held = connection->stall == STALL_TIME || connection->stall == STALL_USERS ||
-                       connection_is_in(connection, LIST_ROOM) || connection_is_in(connection, LIST_MEMORY);
+        bool is_held = (connection->stall.reason != NULL && connection->stall.reason->excuses_silence) ||
+                       connection_is_in(connection, LIST_MEMORY);
         if (front->client_timeout_ns > 0 && idle_ns > front->client_timeout_ns && !is_held &&
             connection_unanswered(connection) == 0 && !connection->may_get_pushes && !connection->of_route &&
             !connection->embedded && !listener_only_hears(connection))

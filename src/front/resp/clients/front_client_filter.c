@@ -139,7 +139,7 @@ bool client_filter_read(const struct front_call *call, struct client_filter *fil
 void client_print_flags(const struct connection *connection, struct buffer *out)
 {
     size_t begin = out->size;
-    bool blocked = connection->held || connection->wait != NULL || connection->stall == STALL_TIME;
+    bool blocked = connection->held || connection->wait != NULL || connection->stall.reason == &for_time;
     listener_print_flags(connection, out);
     front_print(out, "%s%s%s%s%s%s", front_multi_open(connection) ? "x" : "", blocked ? "b" : "",
                 connection->ending ? "A" : "", connection->readonly ? "r" : "",

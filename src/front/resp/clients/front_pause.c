@@ -70,7 +70,7 @@ void front_client_pause(struct front_call *call, struct buffer *reply)
         front_wake(front, FRONT_PART_clients);
         if (until_ns > front->writes_paused_ns)
             front->writes_paused_ns = until_ns;
-    front_attend(front, FRONT_PART_clients);
+        front_attend(front, FRONT_PART_clients);
         if (all && until_ns > clients_of(front)->all_paused_ns)
             clients_of(front)->all_paused_ns = until_ns;
         (void)reply_simple(reply, "OK");

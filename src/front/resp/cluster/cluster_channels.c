@@ -70,6 +70,6 @@ static void reply_own(struct front_call *call, struct buffer *reply)
 enum front_outcome cluster_own_channels(struct front_call *call)
 {
     if (connection_unanswered(call->connection) > 0) /* one of them may subscribe */
-        return front_stall(call->connection, STALL_BARRIER);
+        return front_stall(call->connection, &for_answers);
     return front_execute_plain(call, reply_own);
 }

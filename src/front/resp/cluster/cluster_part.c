@@ -43,7 +43,7 @@ static enum front_outcome behind(struct front_call *call)
 {
     if (cluster_scatter(call, call->group, front_goes_as_read(call->spec)))
         return FRONT_BESIDE;
-    return call->connection->scatters ? front_stall(call->connection, STALL_BARRIER) : FRONT_PASSED;
+    return call->connection->scatters ? front_stall(call->connection, &for_answers) : FRONT_PASSED;
 }
 
 static bool lifts_barrier(struct connection *connection, const struct command_spec *spec)

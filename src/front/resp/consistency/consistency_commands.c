@@ -114,7 +114,7 @@ static void reply_token(struct front_call *call, struct buffer *reply)
 enum front_outcome front_client_token(struct front_call *call)
 {
     if (connection_unanswered(call->connection) > 0)
-        return front_stall(call->connection, STALL_BARRIER);
+        return front_stall(call->connection, &for_answers);
     return front_execute_plain(call, reply_token);
 }
 

@@ -84,6 +84,6 @@ bool consistency_takes_read(struct front_call *call, uint32_t group, enum front_
         return false;
     /* It must not overtake earlier reads. If it followed them, a client that always has some under way would never
      * read here again. */
-    *outcome = caller->reads > 0 ? front_stall(connection, STALL_BARRIER) : FRONT_DONE;
+    *outcome = caller->reads > 0 ? front_stall(connection, &for_answers) : FRONT_DONE;
     return *outcome == FRONT_STALL || answer_here(call, group, index);
 }

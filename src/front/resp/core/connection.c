@@ -77,78 +77,6 @@ struct connection *connection_list_take(struct front *front, enum connection_lis
     return connection;
 }
 
-/* ---- stopping and going on ---- */
-
-enum front_outcome front_stall(struct connection *connection, enum stall stall)
-{
-    connection->stall = (uint8_t)stall;
-    connection->told_full = true;
-    connection_tell_parts(connection, CONNECTION_STALLED);
-    if (stall == STALL_ROOM_READ || stall == STALL_ROOM_UPDATE || stall == STALL_ADMISSION)
-        connection_list_add(connection, LIST_ROOM);
-    return FRONT_STALL;
-}
-
-/* A command that is tried too early is parked again. */
-static void try_command_again(struct connection *connection)
-{
-    unpark(connection, connection->parked[PARKED_COMMAND].parking->reason);
-    connection->active_ns = connection->front->now_ns; /* it was not idle while it waited */
-    connection_list_add(connection, LIST_RUNNABLE);
-}
-
-enum front_outcome front_postpone(struct connection *connection, int64_t until_ns)
-{
-    static const struct parking postponed = {.reason = PARK_TIME, .resume = try_command_again};
-    park(connection, &postponed, until_ns);
-    return front_stall(connection, STALL_TIME);
-}
-
-/* When one has waited in vain, the others may no longer have to. */
-static void try_all_that_await_users(struct connection *first_due)
-{
-    for (struct connection *connection; (connection = park_first(first_due->front, PARK_USERS)) != NULL;)
-        try_command_again(connection);
-}
-
-void front_await_users(struct connection *connection, int64_t until_ns)
-{
-    static const struct parking for_users = {.reason = PARK_USERS, .resume = try_all_that_await_users};
-    park(connection, &for_users, until_ns);
-    (void)front_stall(connection, STALL_USERS);
-}
-
-void front_unstall(struct connection *connection)
-{
-    bool free = false;
-    switch ((enum stall)connection->stall) {
-    case STALL_NONE:
-    case STALL_HANDOVER:
-    case STALL_TIME:
-    case STALL_USERS:
-    case STALL_MEMORY:
-    case STALL_SUBSCRIBERS:
-    case STALL_ROOM_READ:
-    case STALL_ROOM_UPDATE:
-    case STALL_ADMISSION:
-        return;
-    case STALL_ORDER:
-        free = connection->caller.reads == 0;
-        break;
-    case STALL_PIPELINE:
-        free = connection_unanswered(connection) <= connection->front->options.pipeline_max / 2;
-        break;
-    case STALL_BARRIER:
-        free = connection_unanswered(connection) == 0;
-        break;
-    case STALL_OUTPUT:
-        free = connection_ahead(connection) <= connection->front->reserve.ahead_max / 4;
-        break;
-    }
-    if (free && !connection->ending)
-        connection_list_add(connection, LIST_RUNNABLE);
-}
-
 /* ---- slots ---- */
 
 static bool slots_grow(struct connection *connection)
@@ -520,7 +448,6 @@ void connection_break(struct connection *connection)
     resp_parser_free(&connection->parser);
     reserve_leave(connection);
     connection_list_remove(connection, LIST_RUNNABLE);
-    connection_list_remove(connection, LIST_ROOM);
     park_abandon(connection);
     connection_tell_parts(connection, CONNECTION_BROKEN);
     if (!connection->gone)
@@ -536,7 +463,7 @@ void connection_break_slow(struct connection *connection)
 void connection_end(struct connection *connection)
 {
     connection->ending = true;
-    park_hasten(connection, PARK_SPAN_WAIT, PARK_AT_ONCE);
+    park_abandon(connection);
     if (connection->held || connection->blocks)
         front_untie(connection);
     if (connection_unanswered(connection) == 0)
@@ -589,19 +516,18 @@ void connection_share(struct connection *connection)
 
 bool connection_wants_read(const struct connection *connection)
 {
-    /* Who waits at a service, in WAIT, in a pause or in a handover is read on, so that its leaving is noticed. */
-    bool in_wait = connection->wait != NULL && resp_parser_kept(&connection->parser) < WAIT_AHEAD_BYTES;
-    if ((connection->held || in_wait || connection_paused(connection) || connection->stall == STALL_HANDOVER) &&
+    if (connection->ending || connection->stall.reason == NULL)
+        return !connection->ending;
+    enum stalled_input input = connection->stall.reason->input;
+    size_t kept = resp_parser_kept(&connection->parser);
+    /* Who waits at a service, in WAIT or in a pause is read on too, so that its leaving is noticed. */
+    bool in_wait = connection->wait != NULL && kept < WAIT_AHEAD_BYTES;
+    if ((input == READ_TO_LIMIT || connection->held || in_wait || connection_paused(connection)) &&
         connection->parser.rest.size < connection->limits->query_bytes_max && !connection->unread)
-        return !connection->ending;
-    /* A SUBSCRIBE that follows a few commands must be seen, so that no later PUBLISH overtakes it. */
-    if ((connection->stall == STALL_ORDER || connection->stall == STALL_BARRIER || connection->stall == STALL_USERS ||
-         connection->stall == STALL_ADMISSION) &&
-        connection->wait == NULL && resp_parser_kept(&connection->parser) < READ_AHEAD_BYTES)
-        return !connection->ending;
-    /* Who sends all its commands before it reads must be able to: else both sides wait. */
-    return !connection->ending &&
-           (connection->stall == STALL_NONE || (connection->stall == STALL_OUTPUT && !connection->unread));
+        return true;
+    if (input == READ_A_LITTLE)
+        return connection->wait == NULL && kept < READ_AHEAD_BYTES;
+    return input == READ_ALL && !connection->unread;
 }
 
 struct span connection_output(struct connection *connection)
@@ -624,7 +550,7 @@ void connection_output_sent(struct connection *connection, size_t size)
         connection->active_ns = connection->front->now_ns; /* a client that works through long answers is not idle */
     if (connection->share.owed > output->size - connection->output_sent)
         connection->share.owed = output->size - connection->output_sent;
-    if (connection->stall == STALL_OUTPUT)
+    if (connection->stall.reason == &for_output)
         front_unstall(connection);
     if (connection->output_sent < output->size) {
         if (connection->output_sent > output->size / 2) {

@@ -60,7 +60,6 @@ enum connection_list {
     LIST_READY,    /* output to send, or to be closed */
     LIST_RESUMED,  /* may be read again, which the host does not know yet */
     LIST_RUNNABLE, /* was stopped by its own unanswered requests and can go on */
-    LIST_ROOM,     /* stopped because the node's window is full, or until its update is admitted */
     LIST_MEMORY,   /* waits for space in the reserve (front_reserve.h) */
     /* For listen/listen_order.c: */
     LIST_STALLED,     /* has stopped, or got input while it stood, since that was last searched for subscriptions */
@@ -75,22 +74,6 @@ struct connection_link {
 
 struct connection_queue {
     struct connection *first, *last;
-};
-
-enum stall {
-    STALL_NONE,
-    STALL_ORDER,       /* an update waits for reads */
-    STALL_PIPELINE,    /* pipeline_max unanswered */
-    STALL_BARRIER,     /* waits until all before it is answered */
-    STALL_ROOM_READ,   /* the node's window for reads is full */
-    STALL_ROOM_UPDATE, /* that for updates */
-    STALL_ADMISSION,   /* the node has enough bytes of updates for the group (node/node_admission.h) */
-    STALL_HANDOVER,    /* it is on its way between two processes */
-    STALL_TIME,        /* postponed */
-    STALL_USERS,       /* waits for the cluster's users */
-    STALL_OUTPUT,      /* much waits to be sent, or will as soon as it is answered */
-    STALL_MEMORY,      /* the reserve has no space for its next request */
-    STALL_SUBSCRIBERS, /* it would publish before the earlier subscriptions of others */
 };
 
 enum awaited { AWAITED_NOT, AWAITED_INPUT, AWAITED_ANSWERS };
@@ -156,6 +139,7 @@ struct connection {
     uint32_t place, generation;
     uint32_t attending; /* the parts that must see its commands (part.h) */
 
+    struct parked stall; /* its next command */
     struct resp_parser parser;
     const struct request_limits *limits;
     struct buffer output;
@@ -170,9 +154,8 @@ struct connection {
     uint16_t trial_rest;     /* chances for a trial (front_trial.h) that it still lets pass */
     uint16_t last_op;        /* the present command's, while there is one */
     uint32_t pending;        /* cookies out */
-    uint32_t stall_group;    /* whose window is full (STALL_ROOM_…, STALL_ADMISSION) */
+    uint32_t stall_group;    /* for which it waits in PARK_ROOM */
 
-    uint8_t stall;  /* enum stall */
     bool barrier;   /* the next command waits until all slots are answered */
     bool resp3, last_upper;
     uint32_t heavy_words; /* of long commands, since nothing of it was with the node */
@@ -232,7 +215,7 @@ struct connection {
     int64_t until_ns; /* of a SAVE or DEBUG SLEEP that has begun; else 0 */
     uint64_t bytes_in, bytes_out, commands;
     struct connection_link links[LIST_SUBSCRIBING];
-    struct parked parked[PARKED_PLACES];
+    struct parked parked; /* its unanswered requests */
 };
 
 /* Bytes that wait to be sent, and will when all is answered, as far as that can be guessed from the answers before. */
@@ -240,6 +223,11 @@ uint64_t connection_ahead(const struct connection *connection);
 static inline uint32_t connection_unanswered(const struct connection *connection)
 {
     return connection->tail - connection->head;
+}
+
+static inline bool connection_is_answered(const struct connection *connection)
+{
+    return connection->tail == connection->head;
 }
 
 /* Unsent output that counts against the connection's limit. Data that its commands have removed does not. */
@@ -251,7 +239,7 @@ static inline uint64_t connection_backlog(const struct connection *connection)
 /* By CLIENT PAUSE. */
 static inline bool connection_paused(const struct connection *connection)
 {
-    return connection->stall == STALL_TIME && connection->until_ns == 0;
+    return connection->stall.reason == &for_time && connection->until_ns == 0;
 }
 
 /* Lists: a connection is in each at most once. */

@@ -1,15 +1,13 @@
 /* The front (front.h): making one, and its turns, in which what has stopped goes on.
  *
- * A connection stops parsing (it *stalls*) when its next command must wait: for its own unanswered requests, or for
- * room in the node's window. What was received of it is kept, the host is asked not to read more, and a connection that
- * can go on is in one of two lists, which front_turn works off: RUNNABLE, whose own answers have come, and ROOM, in the
- * order in which they found the window full. What waits for a time, or must be submitted again, is parked (park.h).
+ * A connection stops parsing (it *stalls*) when its next command must wait (park.h). What was received of it is kept,
+ * and the host is asked not to read much more. front_turn lets those go on that the node has room for now, in the order
+ * in which they found none, and then those whose wait has ended (LIST_RUNNABLE).
  * Nothing here waits, and nothing looks at all connections but the commands that list them; the sweep that finds idle
  * ones looks at a few a turn. */
 #include "front/resp/core/front.h"
 
 #include "front/resp/core/front_parts.h"
-#include "node/node_admission.h"
 
 enum { PIECES_KEPT_MAX = 4096 }; /* places of arguments that are kept for the next use */
 
@@ -118,32 +116,18 @@ void front_destroy(struct front *front)
 
 /* ---- going on ---- */
 
-static bool is_update_held(const struct connection *connection)
-{
-    FOR_FRONT_PARTS_WITH(holds_update, if (part->holds_update(connection)) return true);
-    return false;
-}
-
-static bool has_room(const struct front *front, const struct connection *connection)
-{
-    if (connection->stall == STALL_ADMISSION)
-        return node_admits_update(front->node, connection->stall_group) && !is_update_held(connection);
-    return node_request_room(front->node, connection->stall_group, connection->stall == STALL_ROOM_READ);
-}
-
 /* A connection whose kind of request has no room keeps its place, and stops those behind it, so none is overtaken for
- * ever. One that awaits admission stops nobody: those of its group wait for the same, and the others need not. */
+ * ever. */
 static void resume_with_room(struct front *front)
 {
     const struct connection *passed = NULL;
-    for (;;) {
-        bool goes_on = passed != NULL && connection_is_in(passed, LIST_ROOM); /* a command may have killed it */
-        struct connection *connection = goes_on ? passed->links[LIST_ROOM].next : front->queues[LIST_ROOM].first;
-        if (connection != NULL && has_room(front, connection)) {
-            connection_list_remove(connection, LIST_ROOM);
+    while (front->parked.of[PARK_ROOM].count > 0) {
+        bool goes_on = passed != NULL && is_parked(passed, PARK_ROOM); /* a command may have killed it */
+        struct connection *connection = goes_on ? park_behind(passed, PARK_ROOM) : park_first(front, PARK_ROOM);
+        if (connection != NULL && !connection->stall.reason->is_held_up(connection)) {
             connection->active_ns = front->now_ns; /* it was not read while it waited */
             front_resume(connection);
-        } else if (connection != NULL && connection->stall == STALL_ADMISSION) {
+        } else if (connection != NULL && connection->stall.reason->lets_others_pass) {
             passed = connection;
         } else {
             return;
@@ -163,7 +147,7 @@ static void resume_all(struct front *front)
 static void resume_with_memory(struct connection *connection)
 {
     connection_tell_parts(connection, CONNECTION_HAS_MEMORY);
-    if (connection->stall == STALL_MEMORY && !connection->broken)
+    if (connection->stall.reason == &for_reserve && !connection->broken)
         front_resume(connection);
 }
 

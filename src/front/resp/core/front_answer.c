@@ -9,10 +9,12 @@
 #include "front/resp/core/resp_writer.h"
 
 /* True: a part has ended the stage. */
-static bool parts_hear(enum answer_stage stage, struct connection *connection, uint32_t sequence, const struct answer *answer)
+static bool parts_hear(enum answer_stage stage, struct connection *connection, uint32_t sequence,
+                       const struct answer *answer)
 {
     struct front *front = connection->front;
-    FOR_FRONT_PARTS_IN(front, front->parts.at_stage[stage], if (part->hear[stage](connection, sequence, answer)) return true);
+    FOR_FRONT_PARTS_IN(front, front->parts.at_stage[stage],
+                       if (part->hear[stage](connection, sequence, answer)) return true);
     return false;
 }
 
@@ -69,7 +71,7 @@ void front_ordered(void *context, uint64_t cookie)
     connection->caller.trials -= slot->meaning == MEANING_WRITE;
     connection->caller.reads--;
     connection->caller.updates++;
-    if (connection->stall != STALL_NONE)
+    if (connection->stall.reason != NULL)
         front_unstall(connection);
 }
 
@@ -109,7 +111,8 @@ static const struct answer *count_answer(struct connection *connection, uint32_t
     if (front_takes_long(front, slot->op)) {
         end_ns = front_clock_ns(front, answer->now_ns);
         const char *objection = NULL;
-        FOR_FRONT_PARTS_IN(front, fate == FATE_DONE ? front->parts.with_objection : 0, objection = objection != NULL ? objection : part->objection(front, slot->op));
+        FOR_FRONT_PARTS_IN(front, fate == FATE_DONE ? front->parts.with_objection : 0,
+                           objection = objection != NULL ? objection : part->objection(front, slot->op));
         if (objection != NULL) {
             *amended = *answer;
             amended->bytes = span_string(objection);
@@ -191,6 +194,6 @@ void front_answer(void *context, uint64_t cookie, const struct answer *answer)
             front_untie(connection);
         }
     }
-    if (connection->stall != STALL_NONE)
+    if (connection->stall.reason != NULL)
         front_unstall(connection);
 }

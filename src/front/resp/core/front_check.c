@@ -2,7 +2,6 @@
 #include "front/resp/core/front_check.h"
 
 #include "front/resp/core/front_parts.h"
-#include "front/resp/listen/listen_events.h"
 
 /* ---- the order of replies ---- */
 
@@ -52,38 +51,14 @@ static const char *check_replies(const struct connection *connection)
 /* Will something happen that lets a stalled connection go on? */
 static bool stall_will_end(const struct connection *connection)
 {
-    switch ((enum stall)connection->stall) {
-    case STALL_NONE:
-    case STALL_HANDOVER:
-        return true;
-    case STALL_ORDER:
-    case STALL_PIPELINE:
-        return connection_unanswered(connection) > 0;
-    case STALL_BARRIER: /* a new listener also stops this way, until the shards send their notices */
-        return connection_unanswered(connection) > 0 ||
-               (connection->listener != NULL &&
-                (connection->front->listening.flow_until_ns > 0 || events_awaited_by(connection)));
-    case STALL_OUTPUT:
-        return connection_ahead(connection) > 0;
-    case STALL_ROOM_READ:
-    case STALL_ROOM_UPDATE:
-    case STALL_ADMISSION:
-        return connection_is_in(connection, LIST_ROOM);
-    case STALL_TIME:
-        return is_parked(connection, PARK_TIME);
-    case STALL_USERS:
-        return is_parked(connection, PARK_USERS);
-    case STALL_MEMORY:
-        return connection_is_in(connection, LIST_MEMORY);
-    case STALL_SUBSCRIBERS:
-        return connection_is_in(connection, LIST_PUBLISHING);
-    }
-    return false;
+    const struct wait_reason *reason = connection->stall.reason;
+    return reason == NULL ||
+           (reason->queue != PARK_NOWHERE ? is_parked(connection, reason->queue) : reason->will_end(connection));
 }
 
 static const char *check_waiting(const struct connection *connection)
 {
-    bool is_served = connection->pending > 0 || connection->parked[PARKED_REQUESTS].parking != NULL;
+    bool is_served = connection->pending > 0 || connection->parked.reason != NULL;
     if (connection->gone && !is_served)
         return "WAITERS-3 a connection whose client is gone will never be freed";
     if (connection->broken)

@@ -66,7 +66,7 @@ static void test_faults_among_those_who_wait(void **state)
     (void)state;
     struct front *front = world.front;
     assert_ptr_equal(front->queues[LIST_STALLED].last, sleeper);
-    PLANT(idler->lists, 1U << LIST_ROOM, "WAITERS-1");
+    PLANT(idler->lists, 1U << LIST_MEMORY, "WAITERS-1");
     PLANT(sleeper->lists, 0, "WAITERS-1");
     PLANT(sleeper->links[LIST_STALLED].previous, NULL, "WAITERS-1");
     PLANT(front->queues[LIST_STALLED].last, reader, "WAITERS-1");
@@ -75,12 +75,36 @@ static void test_faults_among_those_who_wait(void **state)
     PLANT(front->parked.in_use, 0, "WAITERS-2 the queues");
     PLANT(idler->gone, true, "WAITERS-3");
     PLANT(writer->pending, 0, "WAITERS-4");
-    for (int stall = STALL_NONE + 1; stall <= STALL_SUBSCRIBERS; stall++)
-        if (stall != STALL_HANDOVER)
-            PLANT(idler->stall, (uint8_t)stall, "WAITERS-5");
+    const struct wait_reason *reasons[] = {&for_answers,   &for_reads,       &for_pipeline,  &for_output,
+                                           &for_time,      &for_reserve,     &for_read_room, &for_update_room,
+                                           &for_admission, &for_subscribers, &for_notices};
+    for (size_t i = 0; i < sizeof reasons / sizeof reasons[0]; i++)
+        PLANT(idler->stall.reason, reasons[i], "WAITERS-5");
     PLANT(front->handover.arrives, true, "WAITERS-6");
-    sleeper->stall = STALL_NONE;
-    PLANT(sleeper->parked[PARKED_COMMAND].parking, NULL, "WAITERS-2 a request is in the queue");
+    PLANT(sleeper->stall.reason, NULL, "WAITERS-2 a request is in the queue");
+}
+
+static bool is_fetching;
+
+static bool fetches(const struct connection *connection)
+{
+    (void)connection;
+    return is_fetching;
+}
+
+static void test_a_reason_to_wait_that_the_core_does_not_know(void **state)
+{
+    (void)state;
+    static const struct wait_reason for_fetch = {.will_end = fetches};
+    is_fetching = true;
+    park(idler, &for_fetch, PARK_FOR_EVER);
+    client_ask(&world, idler, "PING\r\n", "");
+    assert_false(connection_wants_read(idler));
+    PLANT(is_fetching, false, "WAITERS-5");
+    park_go_on(idler);
+    (void)front_turn(world.front, world.now_ns, 0);
+    client_ask(&world, idler, "ECHO a\r\n", "+PONG\r\n$1\r\na\r\n");
+    assert_true(connection_wants_read(idler));
 }
 
 static uint32_t attending_to(const struct connection *connection, uint16_t op)
@@ -123,6 +147,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_faults_in_the_order_of_replies),
         TEST(test_faults_among_those_who_wait),
+        TEST(test_a_reason_to_wait_that_the_core_does_not_know),
         TEST(test_parts_attend_only_while_they_have_a_reason),
         TEST(test_faults_in_the_reserve),
     };

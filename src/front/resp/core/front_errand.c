@@ -12,7 +12,7 @@ bool errand_begin(struct connection *connection, const uint32_t *groups, uint32_
 {
     struct heap *heap = connection->front->heap;
     if (connection_unanswered(connection) > 0) {
-        front_stall(connection, STALL_BARRIER);
+        front_stall(connection, &for_answers);
         return false;
     }
     struct errand *errand = connection->errand = heap_alloc_zero(heap, sizeof *errand + count * sizeof *errand->parts);
@@ -83,10 +83,13 @@ static void part_done(const struct ask *ask, const struct answer *answer)
     front_answer_for_node(ask->context, ask->cookie, answer);
 }
 
-static bool some_part_reads_here(struct connection *connection, uint32_t group, struct span command, struct buffer *reply)
+static bool some_part_reads_here(struct connection *connection, uint32_t group, struct span command,
+                                 struct buffer *reply)
 {
     struct front *front = connection->front;
-    FOR_FRONT_PARTS_IN(front, FRONT_PARTS_ALL, if (part->reads_here != NULL && part->reads_here(connection, group, command, reply)) return true);
+    FOR_FRONT_PARTS_IN(
+        front, FRONT_PARTS_ALL,
+        if (part->reads_here != NULL && part->reads_here(connection, group, command, reply)) return true);
     return false;
 }
 
@@ -160,7 +163,7 @@ static void go_on_alone(struct connection *connection)
 
 void errand_postpone(struct connection *connection, int64_t until_ns)
 {
-    static const struct parking alone = {.reason = PARK_ERRAND, .resume = go_on_alone};
+    static const struct wait_reason alone = {.queue = PARK_ERRAND, .of_requests = true, .resume = go_on_alone};
     if (connection->gone)
         park(connection, &alone, until_ns);
     else
@@ -181,7 +184,7 @@ enum front_outcome errand_go_on(struct front_call *call)
     struct errand *errand = connection->errand;
     struct errand_part *end = errand->parts + errand->count;
     if (connection_unanswered(connection) > 0)
-        return front_stall(connection, STALL_BARRIER);
+        return front_stall(connection, &for_answers);
     if (errand->sent)
         return errand->then(call);
     for (struct errand_part *part = errand->parts; part < end; part++) {

@@ -227,16 +227,16 @@ enum { LIGHT_WORDS = 8, HEAVY_WORDS_MAX = 8192 };
 static bool stalls_for_itself(struct front *front, struct connection *connection)
 {
     if (connection_unanswered(connection) >= front->options.pipeline_max)
-        return front_stall(connection, STALL_PIPELINE) == FRONT_STALL;
+        return front_stall(connection, &for_pipeline) == FRONT_STALL;
     if (connection->pending == 0 && !connection->gathers)
         connection->heavy_words = 0;
     else if (connection->heavy_words > HEAVY_WORDS_MAX)
-        return front_stall(connection, STALL_BARRIER) == FRONT_STALL;
+        return front_stall(connection, &for_answers) == FRONT_STALL;
     /* A transaction does not stall for its receipts, since its input would then be read on without a claim. */
     enum { RECEIPTS_BYTES_MAX = 64 << 10 };
     return connection_ahead(connection) > front->reserve.ahead_max &&
            (!front_multi_open(connection) || connection_ahead(connection) > RECEIPTS_BYTES_MAX) &&
-           front_stall(connection, STALL_OUTPUT) == FRONT_STALL;
+           front_stall(connection, &for_output) == FRONT_STALL;
 }
 
 static bool is_barrier_lifted(struct connection *connection, const struct command_spec *spec)
@@ -288,7 +288,7 @@ enum front_outcome front_execute(struct front *front, struct connection *connect
 {
     const struct command_spec *spec = preview->spec;
     if (connection->barrier && connection_unanswered(connection) > 0 && !is_barrier_lifted(connection, spec))
-        return front_stall(connection, STALL_BARRIER);
+        return front_stall(connection, &for_answers);
     if (stalls_for_itself(front, connection))
         return FRONT_STALL;
     struct front_call call = {

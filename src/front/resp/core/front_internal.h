@@ -7,7 +7,8 @@
  *     connection.c         lists, slots, answers in order, output
  *     connection_accept.c  a connection comes, goes, and is freed
  *     transaction.c        what it has collected since MULTI or WATCH
- *     park.c               requests that wait for a time, or to be submitted again
+ *     park.c               requests that wait
+ *     stall.c              the core's own reasons for that
  *     front_reserve.c      the memory that clients may take
  *     front_preview.c      what other threads can do for a command
  *     front_resolve.c      a parsed command: its line of the table, its arity
@@ -315,12 +316,18 @@ void front_set_room(uint8_t *command, unsigned room);
 void front_shrink_scratch(struct front *front);
 /* Lets a stalled connection go on with its input; not inside the node's turn. */
 void front_resume(struct connection *connection);
-/* Stops the connection's stream for that reason. */
-enum front_outcome front_stall(struct connection *connection, enum stall stall);
-/* Parks the command, which is tried again at that time, or earlier. */
-enum front_outcome front_postpone(struct connection *connection, int64_t until_ns);
-/* The same, and park_wake_all(PARK_USERS) ends the wait. */
-void front_await_users(struct connection *connection, int64_t until_ns);
+/* Parks the present command (park.h) without a deadline. */
+static inline enum front_outcome front_stall(struct connection *connection, const struct wait_reason *reason)
+{
+    park(connection, reason, PARK_FOR_EVER);
+    return FRONT_STALL;
+}
+/* Parks the present command, which is tried again at that time, or earlier. */
+static inline enum front_outcome front_postpone(struct connection *connection, int64_t until_ns)
+{
+    park(connection, &for_time, until_ns);
+    return FRONT_STALL;
+}
 
 /* front_count.c */
 /* May work for long by itself, so that its end is worth a look at the clock. */
@@ -377,8 +384,6 @@ void front_commandlog_scripted(struct front *front, const struct command *comman
 /* Forgets the oldest entries above that number. */
 void front_commandlog_trim(struct front *front, enum command_log_kind kind, uint32_t count_max);
 
-/* connection.c: after something was answered, a connection that stopped for it goes on in front_turn. */
-void front_unstall(struct connection *connection);
 /* A connection with more than that ahead of it (connection_ahead) executes nothing new: its answers would take the
  * memory, and making them the others' time. */
 enum { FRONT_AHEAD_MAX = 16 << 20 };

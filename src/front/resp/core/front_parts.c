@@ -185,7 +185,8 @@ static uint32_t attending_connection(const struct connection *connection, uint32
 {
     if (connection->errand != NULL)
         return set;
-    FOR_FRONT_PARTS_IN(connection->front, set, if (part->attends_connection == NULL || !part->attends_connection(connection)) set ^= part_bit);
+    FOR_FRONT_PARTS_IN(connection->front, set,
+                       if (part->attends_connection == NULL || !part->attends_connection(connection)) set ^= part_bit);
     return set;
 }
 

@@ -25,7 +25,7 @@ void front_preview(const struct connection *connection, struct span bytes, struc
     const struct directory *directory = node_directory(connection->front->node);
     struct buffer room = {.data = out->laid_out, .capacity = sizeof out->laid_out};
     out->count = 0;
-    if (connection->stall != STALL_NONE || resp_parser_kept(&connection->parser) > 0)
+    if (connection->stall.reason != NULL || resp_parser_kept(&connection->parser) > 0)
         return; /* they will only be appended to what it has */
     for (uint32_t words = 0; out->count < PREVIEWS_MAX; out->count++) {
         struct preview *preview = &out->list[out->count];

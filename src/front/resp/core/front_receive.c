@@ -21,7 +21,7 @@ static void skip_too_large(struct front *front, struct connection *connection, s
     struct resp_parser *parser = &connection->parser;
     if (connection_unanswered(connection) > 0) {
         front->parse.over_limit = false;
-        (void)front_stall(connection, STALL_BARRIER);
+        (void)front_stall(connection, &for_answers);
         return;
     }
     size_t kept = resp_parser_kept(parser);
@@ -38,13 +38,14 @@ static uint32_t process(struct front *front, struct connection *connection, stru
                         const struct preview *previews, uint32_t count)
 {
     uint32_t taken = 0, foreseen = 0;
-    while (!connection->ending && connection->stall == STALL_NONE) {
+    while (!connection->ending && connection->stall.reason == NULL) {
         if (front->handover.leaves && connection->errand == NULL) {
-            front_stall(connection, STALL_HANDOVER);
+            front_stall(connection, &for_handover);
             break;
         }
         if (connection->attending != 0 && foreseen++ % SERVICE_FORESEEN == 0)
-            FOR_FRONT_PARTS_IN(front, connection->attending & front->parts.with_foresee, part->foresee(connection, input));
+            FOR_FRONT_PARTS_IN(front, connection->attending & front->parts.with_foresee,
+                               part->foresee(connection, input));
         struct preview parsed;
         const struct preview *preview = &parsed;
         enum resp_status status = RESP_COMMAND;
@@ -96,7 +97,7 @@ void front_shrink_scratch(struct front *front)
 /* Closes one that sends on and on, and does not read. */
 static void check_unread_output(struct connection *connection)
 {
-    if (connection->stall == STALL_OUTPUT && !connection->embedded &&
+    if (connection->stall.reason == &for_output && !connection->embedded &&
         resp_parser_kept(&connection->parser) > connection->limits->query_bytes_max + connection->output_bytes_max)
         connection_break_slow(connection);
 }
@@ -109,7 +110,7 @@ static uint32_t receive(struct front *front, struct connection *connection, stru
     connection->active_ns = front->now_ns;
     if (connection->ending)
         return 0;
-    if (connection->stall != STALL_NONE) {
+    if (connection->stall.reason != NULL) {
         if (!resp_parser_keep(&connection->parser, bytes))
             connection_break(connection);
         connection->told_full = true; /* with these bytes the host may stop reading */
@@ -120,7 +121,8 @@ static uint32_t receive(struct front *front, struct connection *connection, stru
     }
     uint32_t taken = process(front, connection, bytes, previews, count);
     front_shrink_scratch(front);
-    FOR_FRONT_PARTS_IN(front, front->parts.awake & front->parts.at_moment[CONNECTION_RECEIVED], part->on_connection[CONNECTION_RECEIVED](connection));
+    FOR_FRONT_PARTS_IN(front, front->parts.awake & front->parts.at_moment[CONNECTION_RECEIVED],
+                       part->on_connection[CONNECTION_RECEIVED](connection));
     return taken;
 }
 
@@ -139,13 +141,13 @@ void connection_input_over(struct connection *connection)
 {
     connection->over = true;
     /* Commands of it that wait are still executed; but nobody can tell whether who waits at a service is gone. */
-    if (connection->stall == STALL_NONE || connection_paused(connection) || connection->held || connection->asks_again)
+    if (connection->stall.reason == NULL || connection_paused(connection) || connection->held || connection->asks_again)
         connection_end(connection);
 }
 
 void front_resume(struct connection *connection)
 {
-    connection->stall = STALL_NONE;
+    park_end_stall(connection);
     connection->unread = false;
     (void)process(connection->front, connection, (struct span){0}, NULL, 0);
     if (connection->over && !connection->ending)

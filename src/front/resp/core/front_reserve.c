@@ -152,7 +152,7 @@ static uint64_t output_held(const struct connection *connection)
 
 static bool waits_with_input(const struct connection *connection)
 {
-    return connection->stall == STALL_MEMORY && connection->share.wants_input;
+    return connection->stall.reason == &for_reserve && connection->share.wants_input;
 }
 
 static uint64_t waiting_bytes(const struct connection *connection)
@@ -202,7 +202,7 @@ static uint64_t idle_bytes(const struct connection *connection)
 {
     int64_t since_ns = connection->front->now_ns - IDLE_NS;
     bool waits_for_node = connection->pending > 0 || connection_is_in(connection, LIST_MEMORY) ||
-                          connection_is_in(connection, LIST_ROOM);
+                          is_parked(connection, PARK_ROOM);
     bool idle = connection->active_ns <= since_ns && (!waits_for_node || unsent_bytes(connection) > 0);
     return idle ? connection->share.held + connection->share.claimed : 0;
 }
@@ -441,7 +441,7 @@ static uint64_t arriving_input(const struct front *front)
     uint64_t bytes = 0;
     for (uint32_t place = 0; place < front->place_count; place++) {
         const struct connection *at = front->places[place].connection;
-        if (at != NULL && !at->broken && (at->stall == STALL_NONE || waits_with_input(at)))
+        if (at != NULL && !at->broken && (at->stall.reason == NULL || waits_with_input(at)))
             bytes += input_held(at);
     }
     return bytes;
@@ -463,7 +463,7 @@ static void shorten_queue(struct front *front)
             last->deferred > 0)
             continue;
         connection_list_remove(last, LIST_MEMORY);
-        last->stall = STALL_NONE;
+        park_end_stall(last);
         refuse_input(last, reserve_error_full(front));
         reserve_recount(last);
     }
@@ -481,7 +481,7 @@ static void claim_more(struct connection *connection, uint64_t size, uint64_t cl
     }
     enum reserve_verdict verdict = reserve->overdrawn == connection ? RESERVE_GRANTED : ask(connection, more, true);
     if (verdict == RESERVE_WAIT) {
-        front_stall(connection, STALL_MEMORY);
+        front_stall(connection, &for_reserve);
         if (resp_parser_kept(&connection->parser) <= 2 * SMALL_BYTES)
             resp_parser_compact(&connection->parser);
     } else if (verdict == RESERVE_REFUSED) {
@@ -506,14 +506,14 @@ void reserve_check_input(struct connection *connection)
     uint64_t claim = claims ? smaller((REQUEST_COPIES - 1) * size, UINT32_MAX) : 0;
     if (claim < connection->share.claimed)
         set_claim(connection, claim);
-    else if (claim > connection->share.claimed && connection->stall == STALL_NONE)
+    else if (claim > connection->share.claimed && connection->stall.reason == NULL)
         claim_more(connection, size, claim);
     reserve_recount(connection);
     if (unforeseen_bytes(connection) <= SPARED_BYTES)
         return;
     shorten_queue(connection->front);
     if (!make_space(connection->front, 0, 0)) {
-        connection->unread = connection->stall != STALL_NONE;
+        connection->unread = connection->stall.reason != NULL;
         connection->front->reserve.some_unread |= connection->unread;
     }
 }
@@ -574,12 +574,12 @@ __attribute__((noinline)) static enum reserve_verdict admit_anew(struct connecti
         (guess <= room || (connection_unanswered(connection) + 1) * kv_room_bytes(guess) <= output_left(connection))) {
         room = guess > room ? guess : room;
     } else if (connection_unanswered(connection) > 0) {
-        front_stall(connection, STALL_BARRIER);
+        front_stall(connection, &for_answers);
         return RESERVE_WAIT;
     } else if (unclaimed > free && request_size > TINY_BYTES) {
         enum reserve_verdict verdict = ask(connection, unclaimed, true);
         if (verdict == RESERVE_WAIT)
-            front_stall(connection, STALL_MEMORY);
+            front_stall(connection, &for_reserve);
         if (verdict != RESERVE_GRANTED)
             return verdict;
     }

@@ -67,17 +67,17 @@ bool front_may_submit(struct connection *connection, uint32_t group, bool read)
     case CALLER_GOES:
         return true;
     case CALLER_AWAITS_ALL:
-        front_stall(connection, STALL_BARRIER);
+        front_stall(connection, &for_answers);
         break;
     case CALLER_AWAITS_READS:
         if (connection->caller.trials > 0)
             connection->trial_rest = TRIAL_REST;
-        front_stall(connection, STALL_ORDER);
+        front_stall(connection, &for_reads);
         break;
     case CALLER_AWAITS_READ_ROOM:
     case CALLER_AWAITS_UPDATE_ROOM:
         connection->stall_group = group;
-        front_stall(connection, wait == CALLER_AWAITS_READ_ROOM ? STALL_ROOM_READ : STALL_ROOM_UPDATE);
+        front_stall(connection, wait == CALLER_AWAITS_READ_ROOM ? &for_read_room : &for_update_room);
         break;
     }
     return false;
@@ -91,7 +91,7 @@ bool front_is_admitted(struct connection *connection, uint32_t group, uint64_t s
     if (connection->front->reserve.served == connection)
         return true;
     connection->stall_group = group;
-    front_stall(connection, STALL_ADMISSION);
+    front_stall(connection, &for_admission);
     return false;
 }
 

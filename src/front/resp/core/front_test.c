@@ -120,7 +120,7 @@ static void test_reading_resumes_after_a_second_stop(void **state)
     w.node->hold[0] = true;
     client_send(&w, c, "GET a\r\nSET a 1\r\nWAIT 0 0\r\n");
     fake_world_turn(&w);
-    assert_int_equal(c->stall, STALL_BARRIER);
+    assert_ptr_equal(c->stall.reason, &for_answers);
     assert_ptr_equal(front_next_resumed(w.front), c);
     send_until_not_read(&w, c);
     fake_answer(w.node, false, 1);
@@ -147,7 +147,7 @@ static void test_reading_resumes_when_the_reserve_has_space(void **state)
     front_receive(w.front, other, value, sizeof value);
     w.node->hold[0] = true;
     client_send(&w, c, "SET a 1\r\nSET a 2\r\n");
-    assert_int_equal(c->stall, STALL_OUTPUT);
+    assert_ptr_equal(c->stall.reason, &for_output);
     send_until_not_read(&w, c);
     fake_world_turn(&w);
     assert_null(front_next_resumed(w.front));
@@ -181,12 +181,12 @@ static void test_a_stall_of_the_node_is_no_idleness_of_its_clients(void **state)
         client_send(&w, clients[i], "*2\r\n$4\r\nECHO\r\n$1000000\r\n");
         front_receive(w.front, clients[i], piece, sizeof piece);
     }
-    assert_int_equal(clients[3]->stall, STALL_MEMORY);
+    assert_ptr_equal(clients[3]->stall.reason, &for_reserve);
     pass_in_steps(&w, 2);
     w.now_ns += 5 * NS_PER_S;
     fake_world_turn(&w);
     for (size_t i = 0; i < 4; i++)
-        if (clients[i]->stall == STALL_NONE)
+        if (clients[i]->stall.reason == NULL)
             front_receive(w.front, clients[i], piece, 1);
     pass_in_steps(&w, 25);
     assert_int_equal(front_counters(w.front)->evicted, 0);
@@ -209,7 +209,7 @@ static void test_a_client_that_waits_for_memory_is_not_idle(void **state)
         static const uint8_t piece[200000];
         client_send(&w, last = client_connect(&w), "*2\r\n$4\r\nECHO\r\n$1000000\r\n");
         front_receive(w.front, last, piece, sizeof piece);
-    } while (last->stall != STALL_MEMORY);
+    } while (last->stall.reason != &for_reserve);
     pass_in_steps(&w, 15);
     assert_false(connection_closing(last));
     assert_int_equal(fake_world_destroy(&w), 0);

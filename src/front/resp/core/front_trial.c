@@ -125,7 +125,8 @@ static void hand_in_all(struct connection *connection)
 
 void trials_go_on(struct connection *connection)
 {
-    static const struct parking failed = {.reason = PARK_TRIALS, .resume = hand_in_all, .is_held_up = lacks_room};
+    static const struct wait_reason failed = {
+        .queue = PARK_TRIALS, .of_requests = true, .resume = hand_in_all, .is_held_up = lacks_room};
     if (connection->pending == 0 && !connection->broken)
         park(connection, &failed, PARK_AT_ONCE);
 }

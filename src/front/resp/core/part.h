@@ -113,8 +113,6 @@ struct front_part {
     void (*on_connection[CONNECTION_MOMENTS])(struct connection *connection);
     /* Bytes of heap that it holds for the connection, beside its state. */
     size_t (*connection_bytes)(const struct connection *connection);
-    /* True: a connection with STALL_ADMISSION must wait on, although the node would take its update. */
-    bool (*holds_update)(const struct connection *connection);
 
     /* Must it see all commands with that op (this is asked once), all of that connection, or all? */
     bool (*attends_op)(const struct command_spec *spec);

@@ -19,7 +19,7 @@ static enum front_outcome route(struct front_call *call)
 }
 
 static struct span interpret(struct connection *connection, const struct slot *slot, const struct answer *answer,
-                        struct span value)
+                             struct span value)
 {
     (void)answer;
     enum slot_meaning meaning = (enum slot_meaning)slot->meaning;

@@ -114,7 +114,7 @@ void handover_subscribe_again(struct connection *connection)
                                                               sizeof *handover_client_of(connection)->arrival);
     connection->front->handover.arrives = true;
     front_wake(connection->front, FRONT_PART_handover);
-    front_stall(connection, STALL_HANDOVER);
+    front_stall(connection, &for_handover);
     if (handover_client_of(connection)->arrival == NULL ||
         !listener_join(connection, AUDIENCE_SUBSCRIBERS, span_string("")))
         connection_end(connection);

@@ -152,7 +152,7 @@ static void unpack_one(struct connection *connection, struct span bytes)
     struct packing record = {.in = bytes};
     handover_client_of(connection)->arrival = heap_alloc_zero(connection->front->heap,
                                                               sizeof *handover_client_of(connection)->arrival);
-    front_stall(connection, STALL_HANDOVER);
+    front_stall(connection, &for_handover);
     if (handover_client_of(connection)->arrival != NULL)
         packing_connection(&record, connection);
     if (handover_client_of(connection)->arrival == NULL || record.failed || record.in.size > 0)

@@ -80,7 +80,7 @@ static void a_transaction_that_publishes_still_waits_for_subscribers(void **stat
     world.node->hold[1] = true;
     client_ask(&world, client_connect(&world), "GET a\r\nSUBSCRIBE news\r\n", "");
     client_ask(&world, client, "EXEC\r\n", "");
-    assert_int_equal(client->stall, STALL_SUBSCRIBERS);
+    assert_ptr_equal(client->stall.reason, &for_subscribers);
 }
 
 static void a_capability_is_kept(void **state)

@@ -35,7 +35,7 @@ static void free_arrival(struct connection *connection)
 }
 
 static struct span interpret(struct connection *connection, const struct slot *slot, const struct answer *answer,
-                        struct span value)
+                             struct span value)
 {
     if (slot->meaning == MEANING_WITHDRAWN)
         handover_withdrawn(connection, answer);

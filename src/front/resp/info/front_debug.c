@@ -61,7 +61,7 @@ static void digest_values(struct front_call *call, struct buffer *reply)
 enum front_outcome front_debug_digest(struct front_call *call)
 {
     if (connection_unanswered(call->connection) > 0)
-        return front_stall(call->connection, STALL_BARRIER);
+        return front_stall(call->connection, &for_answers);
     return front_execute_plain(call, call->spec->op == OP_DEBUG_DIGEST ? digest_all : digest_values);
 }
 

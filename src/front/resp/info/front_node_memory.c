@@ -65,6 +65,6 @@ static void purge(struct front_call *call, struct buffer *reply)
 enum front_outcome front_node_memory(struct front_call *call)
 {
     if (connection_unanswered(call->connection) > 0)
-        return front_stall(call->connection, STALL_BARRIER);
+        return front_stall(call->connection, &for_answers);
     return front_execute_plain(call, call->spec->op == OP_MEMORY_PURGE ? purge : call->front->plain_of(call->spec->op));
 }

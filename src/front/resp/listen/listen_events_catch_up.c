@@ -168,7 +168,7 @@ static void end_round(struct front *front)
     struct audience_walk walk = audience_from(&front->listening.audiences[AUDIENCE_SUBSCRIBERS], 0);
     for (struct audience_entry entry; audience_next(&walk, &entry);) {
         struct connection *connection = front->places[entry.place].connection;
-        if (connection->listener->events.waits && connection->stall == STALL_BARRIER)
+        if (connection->listener->events.waits && connection->stall.reason == &for_notices)
             front_unstall(connection);
     }
 }
@@ -218,7 +218,7 @@ bool events_hold_subscription(const struct front_call *call)
     }
     client->waits = client->round > events->rounds_ended;
     if (client->waits)
-        front_stall(connection, STALL_BARRIER);
+        front_stall(connection, &for_notices);
     return client->waits;
 }
 

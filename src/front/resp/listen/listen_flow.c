@@ -8,6 +8,7 @@
  * subscribers are then closed when that shard is heard again, since they may have missed its messages. */
 #include "base/time.h"
 #include "front/resp/core/front_internal.h"
+#include "front/resp/listen/listen_events.h"
 #include "front/resp/shards/sharded.h"
 #include "node/node_shards.h"
 
@@ -33,6 +34,15 @@ static bool messages_may_be_old(const struct front *front)
     return false;
 }
 
+static bool notices_will_come(const struct connection *connection)
+{
+    return !connection_is_answered(connection) || connection->front->listening.flow_until_ns > 0 ||
+           events_awaited_by(connection);
+}
+
+const struct wait_reason for_notices = {
+    .input = READ_A_LITTLE, .is_over = connection_is_answered, .will_end = notices_will_come};
+
 bool listen_flow_holds(struct connection *connection, enum audience_kind kind)
 {
     struct front *front = connection->front;
@@ -44,7 +54,7 @@ bool listen_flow_holds(struct connection *connection, enum audience_kind kind)
     if (*until_ns <= 0)
         *until_ns = front->now_ns + node_request_timeout_ns(front->node);
     front->access.handed_in = true; /* the node has to tell the shards */
-    front_stall(connection, STALL_BARRIER);
+    front_stall(connection, &for_notices);
     return true;
 }
 
@@ -52,7 +62,7 @@ static void wake(struct front *front, enum audience_kind kind)
 {
     struct audience_walk walk = audience_from(&front->listening.audiences[kind], 0);
     for (struct audience_entry entry; audience_next(&walk, &entry);)
-        if (front->places[entry.place].connection->stall == STALL_BARRIER)
+        if (front->places[entry.place].connection->stall.reason == &for_notices)
             front_unstall(front->places[entry.place].connection);
 }
 

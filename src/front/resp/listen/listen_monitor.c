@@ -15,7 +15,7 @@ enum front_outcome front_monitor(struct front_call *call)
 {
     struct connection *connection = call->connection;
     if (connection_unanswered(connection) > 0)
-        return front_stall(connection, STALL_BARRIER);
+        return front_stall(connection, &for_answers);
     const char *error = listen_refusal(connection);
     if (error != NULL)
         return front_group_error(call, error);

@@ -45,6 +45,13 @@ static bool has_order(struct connection *connection)
     return connection->order != NULL;
 }
 
+static bool is_publishing(const struct connection *connection)
+{
+    return connection_is_in(connection, LIST_PUBLISHING);
+}
+
+const struct wait_reason for_subscribers = {.will_end = is_publishing};
+
 /* ---- subscribers ---- */
 
 static bool has_changes_under_way(const struct connection *connection)
@@ -114,11 +121,11 @@ static bool is_held_up_before(const struct connection *connection, int64_t posit
 {
     if (connection->ending || connection->held || connection->wait != NULL || connection->deferred > 0)
         return false;
-    enum stall stall = connection->stall;
-    bool reads_slowly = stall == STALL_OUTPUT && connection->pending == 0 &&
+    const struct wait_reason *reason = connection->stall.reason;
+    bool reads_slowly = reason == &for_output && connection->pending == 0 &&
                         !connection_is_in(connection, LIST_RUNNABLE);
-    bool publishes = stall == STALL_SUBSCRIBERS && connection_is_in(connection, LIST_PUBLISHING);
-    return stall != STALL_NONE && stall != STALL_TIME && stall != STALL_HANDOVER && !publishes && !reads_slowly &&
+    bool publishes = reason == &for_subscribers && is_publishing(connection);
+    return reason != NULL && reason != &for_time && reason != &for_handover && !publishes && !reads_slowly &&
            position_of(connection) < position;
 }
 
@@ -130,7 +137,7 @@ static bool has_subscription_in_input(const struct connection *connection)
 static void search_stalled(struct front *front)
 {
     for (struct connection *connection; (connection = connection_list_take(front, LIST_STALLED)) != NULL;) {
-        if (connection->stall == STALL_NONE || !has_order(connection))
+        if (connection->stall.reason == NULL || !has_order(connection))
             continue;
         search_input(connection);
         if (has_subscription_in_input(connection)) {
@@ -172,7 +179,7 @@ bool listen_order_holds(struct connection *connection, bool through_default_log)
         return false;
     connection_list_add(connection, LIST_PUBLISHING);
     front_wake(front, FRONT_PART_listen);
-    front_stall(connection, STALL_SUBSCRIBERS);
+    front_stall(connection, &for_subscribers);
     return true;
 }
 
@@ -249,7 +256,7 @@ static bool follow_subscribers(struct front *front)
     bool awaits = false;
     order->in_input = false;
     LIST_FOREACH (subscriber, front, LIST_SUBSCRIBING) {
-        if (subscriber->stall != STALL_NONE)
+        if (subscriber->stall.reason != NULL)
             search_input(subscriber);
         bool in_input = has_subscription_in_input(subscriber);
         awaits |= is_still_awaited(subscriber);

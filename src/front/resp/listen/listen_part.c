@@ -58,7 +58,7 @@ static enum front_outcome admit(struct front_call *call)
 
 static enum front_outcome route(struct front_call *call)
 {
-    return listen_would_overtake(call) ? front_stall(call->connection, STALL_BARRIER) : FRONT_PASSED;
+    return listen_would_overtake(call) ? front_stall(call->connection, &for_answers) : FRONT_PASSED;
 }
 
 static bool is_idle(const struct front *front)
@@ -106,7 +106,8 @@ static enum front_outcome keep_order(struct front_call *call)
         return front_subscribe(call);
     if (!front_may_publish(call))
         return FRONT_PASSED;
-    bool through_default_log = call->group == 0 && call->spec->kind != COMMAND_READ && !topic_of_call(call, &(struct topic){0});
+    bool through_default_log = call->group == 0 && call->spec->kind != COMMAND_READ &&
+                               !topic_of_call(call, &(struct topic){0});
     return listen_order_holds(call->connection, through_default_log) ? FRONT_STALL : FRONT_PASSED;
 }
 

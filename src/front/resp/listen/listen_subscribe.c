@@ -106,7 +106,7 @@ bool front_may_subscribe(const struct front_call *call)
     if (listener_is_local(connection) && listen_refusal(connection) == NULL) {
         /* The group must know all its subscriptions, in order to count and to end them. */
         if (connection_unanswered(connection) > 0)
-            front_stall(connection, STALL_BARRIER);
+            front_stall(connection, &for_answers);
         else
             handover_subscribe_again(connection);
         return false;
@@ -117,7 +117,7 @@ bool front_may_subscribe(const struct front_call *call)
         return false;
     if (connection_unanswered(connection) == 0 || listen_may_follow(connection, call->spec))
         return !events_hold_subscription(call) && front_may_submit(connection, 0, false);
-    front_stall(connection, STALL_BARRIER);
+    front_stall(connection, &for_answers);
     return false;
 }
 

@@ -148,7 +148,7 @@ static void choose_mode(struct front_call *call, struct buffer *reply)
 enum front_outcome front_client_tracking(struct front_call *call)
 {
     if (connection_unanswered(call->connection) > 0)
-        return front_stall(call->connection, STALL_BARRIER);
+        return front_stall(call->connection, &for_answers);
     if (front_same(call_argument(call, 2), "on") && listen_flow_holds(call->connection, AUDIENCE_TRACKERS))
         return FRONT_STALL;
     enum front_outcome outcome = front_execute_plain(call, choose_mode);

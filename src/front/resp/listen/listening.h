@@ -167,6 +167,8 @@ void listen_limits_check_normal(struct connection *connection);
 
 /* ---- listen_flow.c ---- */
 
+/* A new listener waits until the shards send their notices, or have sent the earlier ones (listen_events.h). */
+extern const struct wait_reason for_notices;
 /* Before a connection begins to listen, in that audience. True: it has to wait, and `stall` is set. */
 bool listen_flow_holds(struct connection *connection, enum audience_kind kind);
 void listen_flow_turn(struct front *front);
@@ -201,6 +203,8 @@ bool listen_allows(const struct front_call *call, struct buffer *reply);
 
 /* May that command, which may be NULL, be handed in behind the connection's unanswered ones, which subscribe? */
 bool listen_may_follow(struct connection *connection, const struct command_spec *spec);
+/* A command would publish before the earlier subscriptions of others. */
+extern const struct wait_reason for_subscribers;
 /* The command subscribes or unsubscribes, now or once it can. */
 void listen_order_expect(const struct front_call *call);
 /* Its input waits, and may hold a subscription for which publishers must wait too. */

@@ -21,7 +21,7 @@ static enum front_outcome admit(struct front_call *call)
 
 static enum front_outcome route(struct front_call *call)
 {
-    return audit_would_overtake(call) ? front_stall(call->connection, STALL_BARRIER) : FRONT_PASSED;
+    return audit_would_overtake(call) ? front_stall(call->connection, &for_answers) : FRONT_PASSED;
 }
 
 static bool attends_op(const struct command_spec *spec)

@@ -31,7 +31,7 @@ static enum front_outcome hand_in(struct front_call *call, const struct change *
     struct connection *connection = call->connection;
     char why[NODE_WHY_SIZE];
     if (connection_unanswered(connection) > 0) /* it is judged by the roster that those leave */
-        return front_stall(connection, STALL_BARRIER);
+        return front_stall(connection, &for_answers);
     if (!front_may_submit(connection, change->plan.group, false))
         return FRONT_STALL;
     bool ok;

@@ -108,7 +108,7 @@ enum front_outcome front_member_intend(struct front_call *call)
         return front_group_error(call, "ERR syntax error; it is MEMBER.INTEND ADD|REMOVE|REPLACE node... [K k], with "
                                        "at most 32 nodes, or MEMBER.INTEND DONE node..., or MEMBER.INTEND NONE");
     if (connection_unanswered(call->connection) > 0) /* it is compared with the notes that those leave */
-        return front_stall(call->connection, STALL_BARRIER);
+        return front_stall(call->connection, &for_answers);
     struct buffer changes = {.heap = call->front->heap};
     enum front_outcome outcome = FRONT_DONE;
     bool stores = stores_notes(call);

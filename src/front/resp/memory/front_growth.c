@@ -9,6 +9,7 @@
 #include "front/resp/core/front_text.h"
 #include "front/resp/core/front_wrapper.h"
 #include "front/resp/memory/memory_state.h"
+#include "node/node_admission.h"
 #include "node/node_maxmemory.h"
 #include "node/node_members.h"
 
@@ -80,6 +81,19 @@ static bool has_room(const struct front *front, uint64_t bytes)
 
 /* ---- claims ---- */
 
+static bool is_behind_claims(const struct connection *connection)
+{
+    const struct front *front = connection->front;
+    return !node_admits_update(front->node, connection->stall_group) ||
+           (front->options.memory_bytes_max != 0 && !has_room(front, claims_of(front)->bytes));
+}
+
+static const struct wait_reason for_claims = {.queue = PARK_ROOM,
+                                              .is_held_up = is_behind_claims,
+                                              .input = READ_A_LITTLE,
+                                              .excuses_silence = true,
+                                              .lets_others_pass = true};
+
 bool growth_claim(struct connection *connection, uint32_t group, uint64_t bytes)
 {
     struct front *front = connection->front;
@@ -88,24 +102,15 @@ bool growth_claim(struct connection *connection, uint32_t group, uint64_t bytes)
         return true;
     /* A connection that has just waited for memory is exempt, as in front_is_admitted. */
     if (!has_room(front, claims->bytes) && front->reserve.served != connection) {
-        growth_of(connection)->awaits_claims = connection_unanswered(connection) == 0;
         connection->stall_group = group;
-        front_stall(connection, growth_of(connection)->awaits_claims ? STALL_ADMISSION : STALL_BARRIER);
+        front_stall(connection, connection_is_answered(connection) ? &for_claims : &for_answers);
         return false;
     }
     const struct growth_claim claim = {connection_cookie(connection, connection->tail), bytes,
                                        front->now_ns + node_request_timeout_ns(front->node)};
-    growth_of(connection)->awaits_claims = false;
     if (array_append(front->heap, &claims->list, &claims->count, &claims->capacity, claim))
         claims->bytes += bytes;
     return true;
-}
-
-bool growth_lets_go_on(const struct connection *connection)
-{
-    const struct front *front = connection->front;
-    return !growth_of(connection)->awaits_claims || front->options.memory_bytes_max == 0 ||
-           has_room(front, claims_of(front)->bytes);
 }
 
 static bool is_open(struct front *front, const struct growth_claim *claim)
@@ -162,7 +167,7 @@ static bool admit(const struct front_call *call, uint32_t group, uint64_t size)
     if (reach > 0 && key_crc == growth->key_crc && reach / 2 < (uint32_t)growth->key_bytes)
         return growth_claim(connection, group, size);
     if (!has_room(call->front, growth->bytes)) {
-        front_stall(connection, STALL_BARRIER);
+        front_stall(connection, &for_answers);
         return false;
     }
     if (!(reach > 0 ? claim_string(connection, group, key_crc, reach, size) : growth_claim(connection, group, size)))

@@ -18,7 +18,6 @@
 struct growth {
     uint64_t bytes;
     uint32_t key_crc, key_bytes : 31; /* the string that was counted last, and as how long */
-    bool awaits_claims : 1;           /* that is why it has STALL_ADMISSION */
 };
 
 enum { GROWTH_PADDED_MAX = 64 };
@@ -44,8 +43,6 @@ bool growth_admit(const struct front_call *call, uint32_t group, uint64_t size);
 /* The same for a transaction that may add so many bytes. */
 bool growth_claim(struct connection *connection, uint32_t group, uint64_t bytes);
 
-/* May a connection that has STALL_ADMISSION go on, as far as the claims are concerned? */
-bool growth_lets_go_on(const struct connection *connection);
 /* Ends the claims of the writes that have been answered. */
 void growth_turn(struct front *front);
 

@@ -17,11 +17,6 @@ static void turn(struct front *front)
     growth_turn(front);
 }
 
-static bool holds_update(const struct connection *connection)
-{
-    return !growth_lets_go_on(connection);
-}
-
 static bool needs_memory(const struct front_call *call)
 {
     const struct transaction *transaction = call->connection->transaction;
@@ -65,7 +60,6 @@ const struct front_part memory_front_part = {
     .connection_size = sizeof(struct growth),
     .free = free_state,
     .turn[PHASE_LOOKS] = turn,
-    .holds_update = holds_update,
     .gate[GATE_ADMIT] = admit,
     .gate[GATE_ROUTE] = route,
     .attends_all = attends_all,

@@ -299,7 +299,7 @@ static enum front_outcome exec_over_shards(struct front_call *call)
     struct transaction *transaction = connection->transaction;
     struct buffer command = {.heap = call->front->heap};
     if (connection_unanswered(connection) > 0)
-        return front_stall(connection, STALL_BARRIER);
+        return front_stall(connection, &for_answers);
     size_t once_at = call->spec->op == OP_ONCE ? front_wrapper_begin(&command, call) : 0;
     bool whole = once_at != SIZE_MAX && exec_encode(&command, transaction, front_flags(connection));
     if (whole && call->spec->op == OP_ONCE)
@@ -381,7 +381,7 @@ static enum front_outcome exec(struct front_call *call)
     if (!front_may_submit(connection, group_of(transaction), false))
         return FRONT_STALL;
     if (transaction->local_count > 0 && connection->caller.updates > 0) {
-        front_stall(connection, STALL_BARRIER); /* the answer to an earlier EXEC would be taken for this one's */
+        front_stall(connection, &for_answers); /* the answer to an earlier EXEC would be taken for this one's */
         return FRONT_STALL;
     }
     bool once = call->spec->op == OP_ONCE;

@@ -53,7 +53,7 @@ bool front_wait_unblock(struct connection *connection, bool error)
 }
 
 static void resume(struct connection *connection);
-static const struct parking counting = {.reason = PARK_WAIT, .resume = resume};
+static const struct wait_reason counting = {.queue = PARK_WAIT, .of_requests = true, .resume = resume};
 
 /* The node may answer before node_request_count returns; so nothing of the connection is used after it. */
 static void ask(struct connection *connection)
@@ -125,7 +125,7 @@ enum front_outcome front_wait(struct front_call *call)
     struct front *front = call->front;
     struct connection *connection = call->connection;
     if (connection_unanswered(connection) > 0)
-        return front_stall(connection, STALL_BARRIER);
+        return front_stall(connection, &for_answers);
     int64_t target = 0, timeout_ms = 0;
     buffer_clear(&front->value);
     if (!arguments_read(call, &target, &timeout_ms, &front->value))

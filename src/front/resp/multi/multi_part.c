@@ -35,7 +35,7 @@ static enum front_outcome route(struct front_call *call)
 }
 
 static struct span interpret(struct connection *connection, const struct slot *slot, const struct answer *answer,
-                        struct span value)
+                             struct span value)
 {
     (void)answer;
     if (slot->meaning == MEANING_WATCH)

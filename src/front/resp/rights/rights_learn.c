@@ -186,6 +186,16 @@ static void ask(struct front *front)
     buffer_free(&command);
 }
 
+/* When one has waited in vain, the others may no longer have to. */
+static void try_all_again(struct connection *first_due)
+{
+    for (struct connection *connection; (connection = park_first(first_due->front, PARK_USERS)) != NULL;)
+        park_go_on(connection);
+}
+
+static const struct wait_reason for_users = {
+    .queue = PARK_USERS, .resume = try_all_again, .input = READ_A_LITTLE, .excuses_silence = true};
+
 bool rights_await(struct connection *connection, int64_t patience_ns)
 {
     struct front *front = connection->front;
@@ -205,13 +215,13 @@ bool rights_await(struct connection *connection, int64_t patience_ns)
         asking->failed |= patience_ns >= front->options.users_patience_ns;
         return false;
     }
-    front_await_users(connection, login->until_ns);
+    park(connection, &for_users, login->until_ns);
     return true;
 }
 
 bool rights_await_cluster(struct connection *connection)
 {
-    front_await_users(connection, connection->front->now_ns + POLL_NS);
+    park(connection, &for_users, connection->front->now_ns + POLL_NS);
     return true;
 }
 

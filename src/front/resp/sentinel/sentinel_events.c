@@ -98,7 +98,7 @@ enum front_outcome sentinel_subscription(struct front_call *call)
     if (op == OP_PING)
         return front_execute_plain(call, call->front->plain_of(op));
     if (connection_unanswered(connection) > 0)
-        return front_stall(connection, STALL_BARRIER);
+        return front_stall(connection, &for_answers);
     if (sentinel_look(call->front) == NULL)
         return front_group_error(call, "OOM no memory left to hold the request");
     if (call->words.count == 1)

@@ -245,7 +245,7 @@ enum front_outcome front_shard(struct front_call *call)
     struct front *front = call->front;
     uint16_t op = call->spec->op;
     if (connection_unanswered(call->connection) > 0) /* it is judged by the goals that those leave */
-        return front_stall(call->connection, STALL_BARRIER);
+        return front_stall(call->connection, &for_answers);
     struct shard_request request = {call, front->node, .goals = {.heap = front->heap}};
     bool looks = op == OP_SHARD_LIST || op == OP_SHARD_STATUS || (op == OP_SHARD_REBALANCE && call->words.count > 1);
     bool is_dry = take_dry_run(call);

@@ -45,7 +45,7 @@ static struct sync_client *sync_client_of(const struct connection *connection)
 /* ---- the snapshot ---- */
 
 static void resume(struct connection *connection);
-static const struct parking making_snapshot = {.reason = PARK_SNAPSHOT, .resume = resume};
+static const struct wait_reason making_snapshot = {.queue = PARK_SNAPSHOT, .of_requests = true, .resume = resume};
 
 static void forget(struct connection *connection)
 {

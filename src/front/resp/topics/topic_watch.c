@@ -98,7 +98,7 @@ enum front_outcome front_group_watch(struct front_call *call)
     struct span name = call_argument(call, 1);
     struct view_now view;
     if (connection_unanswered(connection) > 0)
-        return front_stall(connection, STALL_BARRIER);
+        return front_stall(connection, &for_answers);
     const char *error = listen_refusal(connection);
     if (error != NULL || (error = view_named(call->front, name, &view)) != NULL)
         return front_group_error(call, error);
@@ -113,7 +113,7 @@ enum front_outcome front_group_unwatch(struct front_call *call)
 {
     struct connection *connection = call->connection;
     if (connection_unanswered(connection) > 0)
-        return front_stall(connection, STALL_BARRIER);
+        return front_stall(connection, &for_answers);
     if (listen_refusal(connection) != NULL)
         return front_group_error(call, listen_refusal(connection));
     listener_leave(connection, AUDIENCE_WATCHERS, call_argument(call, 1));

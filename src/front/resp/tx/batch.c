@@ -148,7 +148,7 @@ static void resume(struct connection *connection)
 
 void batch_await(struct connection *connection)
 {
-    static const struct parking ready = {.reason = PARK_BATCH, .resume = resume};
+    static const struct wait_reason ready = {.queue = PARK_BATCH, .of_requests = true, .resume = resume};
     park(connection, &ready, next_batch_ns(&tx_of(connection->front)->batches));
 }
 

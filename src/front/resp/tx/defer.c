@@ -422,9 +422,10 @@ static bool awaits_reader(const struct connection *connection)
  */
 static void read_on(struct connection *connection)
 {
-    if (connection->stall != STALL_BARRIER && connection->stall != STALL_PIPELINE && connection->stall != STALL_ORDER)
+    const struct wait_reason *reason = connection->stall.reason;
+    if (reason != &for_answers && reason != &for_pipeline && reason != &for_reads)
         return;
-    connection->stall = STALL_OUTPUT;
+    connection->stall.reason = &for_output;
     connection_list_add(connection, LIST_RESUMED);
 }
 
@@ -445,7 +446,8 @@ static void resume(struct connection *connection)
 
 void defer_go_on(struct connection *connection)
 {
-    static const struct parking deferred = {.reason = PARK_DEFERRED, .resume = resume, .is_held_up = is_held_up};
+    static const struct wait_reason deferred = {
+        .queue = PARK_DEFERRED, .of_requests = true, .resume = resume, .is_held_up = is_held_up};
     if (connection->pending == 0 && !connection->broken)
         park(connection, &deferred, connection->head_awaited ? PARK_AT_ONCE : connection->patience.again_ns);
 }

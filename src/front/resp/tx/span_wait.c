@@ -39,7 +39,8 @@ struct span_wait {
 };
 
 static void resume(struct connection *connection);
-static const struct parking waiting = {.reason = PARK_SPAN_WAIT, .resume = resume};
+static const struct wait_reason waiting = {
+    .queue = PARK_SPAN_WAIT, .of_requests = true, .ends_itself = true, .resume = resume};
 
 /* The answers of the asks that are under way no longer count. */
 static void go_to(struct span_wait *wait, enum step step)

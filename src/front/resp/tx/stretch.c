@@ -48,7 +48,7 @@ enum front_outcome stretch_add(struct front_call *call, uint32_t group)
     struct answer_promise promise;
     uint64_t size = front_encoded_size(&call->words, 1);
     if (reserve_admit(connection, size, &promise) != RESERVE_GRANTED)
-        return front_stall(connection, STALL_BARRIER);
+        return front_stall(connection, &for_answers);
     if (call->front->options.memory_bytes_max != 0 && !growth_admit(call, group, size))
         return FRONT_STALL;
     enum slot_meaning meaning = call->spec->kind == COMMAND_READ ? MEANING_PLAIN : MEANING_WRITE;
@@ -85,7 +85,7 @@ enum front_outcome stretch_add(struct front_call *call, uint32_t group)
 enum front_outcome stretch_join(struct front_call *call)
 {
     if (!stretch_takes(call, call->group))
-        return front_stall(call->connection, STALL_BARRIER);
+        return front_stall(call->connection, &for_answers);
     if (front_may_publish(call) && listen_order_holds(call->connection, false))
         return FRONT_STALL;
     return stretch_add(call, call->group);

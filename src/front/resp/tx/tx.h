@@ -71,8 +71,8 @@ enum front_outcome tx_span_encoded(struct front_call *call, struct span command)
 const char *tx_span(struct connection *connection, uint32_t sequence, struct span command);
 /* The same for a command whose script has strayed from its shard (drive/drive.h). */
 const char *tx_span_driven(struct connection *connection, uint32_t sequence, struct span command);
-/* Like errand_ask, as one transaction over the groups that the command needs. The errand keeps only its first part, which gets
- * the answer. The connection must have no transaction. */
+/* Like errand_ask, as one transaction over the groups that the command needs. The errand keeps only its first part,
+ * which gets the answer. The connection must have no transaction. */
 enum front_outcome errand_transact(struct front_call *call, front_control *then);
 
 /* stretch.c */

@@ -27,7 +27,7 @@ static enum front_outcome answer_ok(struct front_call *call)
 
 static bool waits_for_answers(struct connection *connection)
 {
-    return connection_unanswered(connection) > 0 && front_stall(connection, STALL_BARRIER) == FRONT_STALL;
+    return connection_unanswered(connection) > 0 && front_stall(connection, &for_answers) == FRONT_STALL;
 }
 
 static const char *plan_call(struct coordinator *coordinator, const struct front_call *call)

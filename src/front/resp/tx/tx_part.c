@@ -74,7 +74,7 @@ static bool attends_connection(const struct connection *connection)
 static enum front_outcome span_groups(struct front_call *call)
 {
     if (call->connection->gathers)
-        return front_stall(call->connection, STALL_BARRIER);
+        return front_stall(call->connection, &for_answers);
     return tx_spans(call) ? tx_span_call(call) : tx_is_spanning_script(call) ? tx_script(call) : FRONT_PASSED;
 }
 
@@ -85,7 +85,8 @@ static enum front_outcome look_beyond_group(struct front_call *call)
     if ((may_have_patterns(call->spec->op) && tx_spans(call)) ||
         (may_run_script(call->spec) && tx_script_has_strayed(call)))
         return tx_span_call(call);
-    return call->spec->op == OP_ONCE_ACK && tx_ack_may_span(call, call->group) ? tx_ack(call, call->group) : FRONT_PASSED;
+    return call->spec->op == OP_ONCE_ACK && tx_ack_may_span(call, call->group) ? tx_ack(call, call->group)
+                                                                               : FRONT_PASSED;
 }
 
 static enum front_outcome lead_stretch(struct front_call *call)

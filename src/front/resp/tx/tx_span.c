@@ -183,7 +183,7 @@ enum front_outcome tx_span_call(struct front_call *call)
 {
     struct buffer command = {.heap = call->front->heap};
     if (connection_unanswered(call->connection) > 0)
-        return front_stall(call->connection, STALL_BARRIER);
+        return front_stall(call->connection, &for_answers);
     if (front_may_publish(call) && listen_order_holds(call->connection, false))
         return FRONT_STALL;
     if (front_encoded_size(&call->words, 1) > call->front->access.command_bytes_max)

@@ -6,8 +6,7 @@
 void front_set_ports(struct front *front, uint32_t plain, uint32_t tls)
 {
     front->options.tcp_port = plain;
-    node_address_with_port(front->options.client_address, tls, front->tls_address,
-                           sizeof front->tls_address);
+    node_address_with_port(front->options.client_address, tls, front->tls_address, sizeof front->tls_address);
 }
 
 void connection_set_tls(struct connection *connection)
@@ -17,8 +16,7 @@ void connection_set_tls(struct connection *connection)
 
 struct span front_own_address(const struct connection *connection)
 {
-    const char *address = connection->tls ? connection->front->tls_address
-                                          : connection->front->options.client_address;
+    const char *address = connection->tls ? connection->front->tls_address : connection->front->options.client_address;
     return span_string(address != NULL ? address : "");
 }
 
@@ -29,8 +27,7 @@ struct span front_peer_address(const struct connection *connection, const struct
 
 enum client_mode cluster_mode_of(const struct connection *connection)
 {
-    enum client_mode mode = connection->at_cluster_port ? CLIENT_MODE_CLUSTER
-                                                                           : connection->front->options.client_mode;
+    enum client_mode mode = connection->at_cluster_port ? CLIENT_MODE_CLUSTER : connection->front->options.client_mode;
     bool stands_alone = connection->of_route || (mode == CLIENT_MODE_BOTH && connection->caller.db != 0);
     return stands_alone ? CLIENT_MODE_STANDALONE : mode;
 }

@@ -39,8 +39,7 @@ static struct map_node own_node(const struct connection *asker, const struct slo
     set_address(asker, &self, front_own_address(asker));
     if (self.port == 0)
         set_address(asker, &self, span_string(asker->local));
-    if (asker->at_cluster_port ||
-        (prefers_cluster_ports(asker, map) && front->options.cluster_port != 0))
+    if (asker->at_cluster_port || (prefers_cluster_ports(asker, map) && front->options.cluster_port != 0))
         self.port = front->options.advertised_cluster_port;
     return self;
 }
