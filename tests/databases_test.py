@@ -87,8 +87,8 @@ def groups(cluster):
             assert sorted(client.scan_iter("g:*")) == keys[:9]
             assert port == gateway or client.info("keyspace")["db3"]["keys"] == len(keys)
             assert client.flushdb() and not client.exists("g:1") and not client.exists("k1")
-    for text in "SWAPDB 0 1", "MULTI; FLUSHALL", "ZUNIONSTORE g:z 1 z", "SORT g:s STORE l":
-        refused(say(node, text)[-1], "CROSSGROUP")
+    assert say(node, "ZUNIONSTORE g:z 1 z; SORT g:s STORE l; DEL l") == [0, 2, 1]
+    assert say(node, "MULTI; SWAPDB 0 1; EXISTS g:x; SWAPDB 0 1; EXEC")[-1] == ["OK", 0, "OK"]
     # The gateway has not waited for this node. After a read in each group, it has applied all that there is to save.
     assert say(node, "EXISTS k1; EXISTS g:x; SAVE; EXISTS g:x") == [0, 1, "OK", 1]
     assert "rdb_changes_since_last_save:0\r\n" in ask(node, "INFO", "persistence")
@@ -97,8 +97,7 @@ def groups(cluster):
 def never_half(cluster):
     node = cluster.port + 1
     assert say(node, "GROUP.CREATE two PROTOCOL raft MEMBERS 1,2 PREFIX two:") == ["OK"]
-    until("node 3 knows it", lambda: "CROSSGROUP" in str(ask(cluster.port + 3, "DBSIZE")))
-    refused(ask(cluster.port + 3, "FLUSHALL"), "CROSSGROUP", "'two'")
+    until("node 3 serves it", lambda: works(cluster.port + 3, "two:a") and "two:a" in ask(cluster.port + 3, "KEYS", "*"))
     cluster.nodes[2].kill()
     cluster.nodes[1].kill()
     cluster.start(1, "--request-timeout", "1s")

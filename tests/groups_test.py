@@ -91,20 +91,15 @@ def routing(cluster):
     until("a write to the group of two", lambda: cluster.ask(2, "SET", "w:a", "1") == "OK")
     assert [cluster.ask(1, "GET", f"t:{node}") for node in NODES] == ["1", "2", "3"]
     assert cluster.ask(1, "DBSIZE") == 5, "the keys of all groups count"
-    # Node 3 has no member of the group of two, and says who has.
-    answer = cluster.ask(3, "GET", "w:a")
-    assert answer.startswith("-MOVED 2881 127.0.0.1:") and int(answer.rsplit(":", 1)[1]) in (
-        cluster.port(1), cluster.port(2)), answer
-    refused(cluster.ask(1, "MSET", "t:x", "1", "plain", "2"), "CROSSGROUP", "three", "default")
-    refused(cluster.ask(1, "MGET", "t:1", "w:a"), "CROSSGROUP", "three", "two")
+    assert cluster.ask(3, "GET", "w:a") == "1", "node 3 has no member of the group of two, and forwards"
+    assert cluster.ask(1, "MSET", "t:x", "1", "plain", "2") == "OK"
+    assert cluster.ask(3, "MGET", "t:1", "w:a", "plain") == ["1", "1", "2"]
     assert cluster.ask(1, "MSET", "t:x", "1", "t:y", "2") == "OK"
-    # A transaction needs a node that is in all its groups.
     answers = talk(cluster.port(1), ("WATCH", "t:x"), ("MULTI",), ("SET", "t:x", "7"), ("INCR", "t:x"), ("EXEC",),
                    ("GET", "t:x"))
     assert answers == ["OK", "OK", "QUEUED", "QUEUED", ["OK", 8], "8"], answers
-    answers = talk(cluster.port(3), ("MULTI",), ("MSET", "t:x", "9", "w:a", "9"), ("EXEC",), ("GET", "t:x"))
-    refused(answers[2], "CROSSGROUP", "'two' is not served here")
-    assert answers[3] == "8", answers
+    answers = talk(cluster.port(3), ("MULTI",), ("MSET", "t:y", "9", "w:c", "9"), ("EXEC",), ("MGET", "t:y", "w:c"))
+    assert answers[2:] == [["OK"], ["9", "9"]], answers
     # A pipeline over several groups keeps its order.
     answers = talk(cluster.port(2), *[(verb, f"{prefix}pipe") for _ in range(20) for prefix in ("t:", "w:", "")
                                       for verb in ("INCR", "GET")])
@@ -156,17 +151,17 @@ def crashes(cluster):
 
 
 def nested(cluster):
-    """A prefix inside another: the longest one owns a key, and what the shorter one's group holds comes back with it."""
+    """A prefix inside another: the longest one owns a key, and takes none from the group around it."""
     create = lambda *words: cluster.ask(2, "GROUP.CREATE", *words)
     assert cluster.ask(1, "SET", "t:in:a", "outer") == "OK"
+    refused(create("inner", "PROTOCOL", "raft", "MEMBERS", "1,2,3", "PREFIX", "t:in:"), "shorter prefix holds keys")
+    assert cluster.ask(1, "GETDEL", "t:in:a") == "outer"
     assert create("inner", "PROTOCOL", "raft", "MEMBERS", "1,2,3", "PREFIX", "t:in:") == "OK"
     until("the list", lambda: cluster.same_lists(["default", "three", "two", "inner"]))
     for node in NODES:
         until("a write to the inner group", lambda n=node: cluster.ask(n, "SET", f"t:in:{n}", "inner") == "OK")
-    assert cluster.ask(1, "GET", "t:in:a") is None, "the outer group's key is out of reach"
     assert cluster.info(1, "inner")["within"] == "three" and cluster.info(1, "three")["within"] == "default"
-    refused(cluster.ask(1, "MSET", "t:x", "1", "t:in:x", "2"), "CROSSGROUP", "three", "inner")
-    assert cluster.ask(1, "GET", "t:x") == "8"
+    assert cluster.ask(1, "MGET", "t:x", "t:in:1") == ["8", "inner"]
     # Around a group that is there: default gives up the rest, once it holds none of it.
     assert create("deep", "PROTOCOL", "raft", "MEMBERS", "1,2,3", "PREFIX", "d:e:") == "OK"
     assert cluster.ask(1, "SET", "d:1", "plain") == "OK"
@@ -185,7 +180,7 @@ def nested(cluster):
     for name in ("inner", "deep", "around"):
         assert cluster.ask(1, "GROUP.DROP", name) == "OK"
     until("the list", lambda: cluster.same_lists(["default", "three", "two"]))
-    assert cluster.ask(2, "GET", "t:in:a") == "outer" and cluster.ask(2, "GET", "t:in:1") is None
+    assert cluster.ask(2, "GET", "t:in:1") is None and cluster.ask(2, "SET", "t:in:a", "outer") == "OK"
     assert cluster.ask(2, "DEL", "t:in:a") == 1
 
 
@@ -288,7 +283,8 @@ def available(cluster):
 
 
 def drop(cluster):
-    assert cluster.ask(1, "GROUP.DROP", "two") == "OK"
+    former = cluster.info(1, "two")["number"]
+    assert cluster.ask(1, "GROUP.DROP", "two", "FORCE") == "OK"  # it may have lost its quorum with the wiped node
     cluster.kill(3)
     cluster.start(3)
     until("the list without it", lambda: cluster.same_lists(["default", "three"]))
@@ -299,7 +295,7 @@ def drop(cluster):
     assert cluster.ask(2, "GROUP.CREATE", "two", "PROTOCOL", "raft", "MEMBERS", "1,3", "PREFIX", "w:") == "OK"
     until("the new group", lambda: cluster.ask(1, "SET", "w:b", "1") == "OK")
     assert cluster.ask(1, "GET", "w:a") is None
-    assert cluster.info(1, "two")["number"] == 6
+    assert cluster.info(1, "two")["number"] > former
     assert cluster.ask(1, "GROUP.DROP", "three") == "OK"
     until("the list", lambda: cluster.same_lists(["default", "two"]))
     until("the key is nobody's", lambda: cluster.ask(2, "GET", "t:x") is None)

@@ -3,7 +3,7 @@ import glob
 import os
 import subprocess
 
-from groups_test import NODES, refused, with_cluster
+from groups_test import NODES, with_cluster
 from support.program import PROGRAM
 from support.resp import talk
 from support.waiting import until
@@ -44,11 +44,7 @@ def scripts(cluster):
     read = "return redis.call('GET', ARGV[1])"
     until("a script", lambda: cluster.ask(1, "EVAL", read, "2", "g1:a", "g88:k", "g88:k") == "88")
     for keys in ["1", "g1:a"], ["1", "plain"], ["0"]:
-        refused(until("its end", lambda k=keys: refusal(cluster.ask(1, "EVAL", read, *k, "g10:k"))), "CROSSGROUP")
-
-
-def refusal(answer):
-    return None if answer is None or answer.startswith(("-CLUSTERDOWN", "-INDETERMINATE", "-TRYAGAIN")) else answer
+        until("a key that it has not declared", lambda k=keys: cluster.ask(1, "EVAL", read, *k, "g10:k") == "10")
 
 
 def status(cluster):

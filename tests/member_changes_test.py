@@ -231,7 +231,7 @@ def groups_apart(cluster):
         counter = cluster.count_at(cluster.nodes[old], "solo:")
         cluster.do("member", "replace", old, new, "--group", "solo")
         for node in 1, old:
-            until("MOVED", lambda: f":{cluster.nodes[new].port}" in str(ask(cluster.nodes[node].port, "GET", "solo:")))
+            until("it forwards", lambda: ask(cluster.nodes[node].port, "SET", "solo:through", node) == "OK")
         counter.end()
         until("it lets the group go", lambda: not cluster.group("solo")["leaving"])
     cluster.check_counts(cluster.nodes[2])

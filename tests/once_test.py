@@ -64,8 +64,9 @@ def keys_are_those_of_the_wrapped_command(port):
     until("the group serves", lambda: c("ONCE.ACK g: none") == 0)
     c.expect("ONCE both INCR g:n", 1).expect("ONCE both INCR g:n", 1).expect("GET g:n", "1")
     c.expect("ONCE both INCRBY plain 5", 5)
-    c.expect("ONCE cross MSET a 1 g:a 1", "-CROSSGROUP")
-    c.expect("ONCE cross EVAL \"return redis.call('incr', 'plain')\" 1 g:n", "-CROSSGROUP")
+    c.expect("ONCE cross MSETNX far 1 g:far 1", 1).expect("ONCE cross MSETNX far 1 g:far 1", 1)
+    for _ in range(2):
+        c.expect("ONCE strays EVAL \"return redis.call('incr', 'plain')\" 1 g:n", 6)
     c.expect("ONCE.ACK g:any both", 1).expect("ONCE both INCR g:n", 2).expect("ONCE both INCRBY plain 5", 5)
 
 
@@ -108,7 +109,7 @@ def guards_nest(port):
     guard, other = (f"GUARD {name} {c(f'LOCK.ACQUIRE {name} TTL 600000')}" for name in ("lock", "lock2"))
     c.expect(f"ONCE guarded {guard} {other} EVAL {COUNT} c", 1).expect(f"{guard} " * 4 + "INCR c", 2)
     c.expect(f"{guard} " * 5 + "INCR c", "-at most 4").expect(f"{guard} ONCE t INCR c", "-ONCE comes first")
-    c.expect(f"{guard} EXEC", "-cannot wrap").expect(f"{guard} INCR g:n", "-CROSSGROUP")
+    c.expect(f"{guard} EXEC", "-cannot wrap").expect(f"{guard} INCR g:guarded", 1)
     c.expect(f"COMMAND GETKEYS ONCE t {guard} {other} GET c", ["lock", "lock2", "c"])
     transaction(c, [f"{guard} INCR c", "INCR c"], "ONCE in-one EXEC", [3, 4])
     cy = Session(port, "cy p").expect(f"{other} INCR c", "-NOPERM").expect(f"{guard} INCR d", "-NOPERM")

@@ -188,7 +188,7 @@ def a_home_is_lost(shop):
     until("it names the work", lambda: name in admin("GROUP.DROP lost"))
     refused(admin("GROUP.DROP lost FORCE"), name, "by hand")
     Sql(shop.postgres.conninfo())(f"COMMIT PREPARED '{name}'")
-    until("the group is dropped", lambda: admin("GROUP.DROP lost") == "OK")
+    until("the group is dropped", lambda: admin("GROUP.DROP lost FORCE") == "OK")
     assert shop.postgres.has("lost:key")
     home.start()
     shop.cluster.wait_whole("without the group")

@@ -37,7 +37,7 @@ def check_serving(first, whole, partial):
     until("it waits", lambda: "blocked_clients:1" in ask(whole.port, "INFO", "clients"))
     assert ask(first.port, "RPUSH", "b:jobs", "job") == 1 and client.hear() == ["b:jobs", "job"]
     assert set(groups_of(partial)) == {"default", "a"} and ask(partial.port, "GET", "a:n") == "2"
-    assert ask(partial.port, "GET", "b:n").startswith("-MOVED")
+    assert ask(partial.port, "GET", "b:n") == "1" and set(groups_of(partial)) == {"default", "a"}
     create(first, "late")
     until("a later group is followed", lambda: ask(whole.port, "GET", "late:early") == "1")
 

@@ -383,7 +383,7 @@ def redirections(client):
     assert client("GROUP.CREATE apart PROTOCOL raft MEMBERS 1 PREFIX saga:{apart}") == "OK"
     third = Sagas.addresses.split(",")[2]
     port = int(third.split(":")[1])
-    until("node 3 redirects", lambda: "MOVED" in str(talk(port, ("AUTH", PASSWORD), "GET saga:{apart}")))
+    until("node 3 knows it", lambda: "apart" in str(talk(port, ("AUTH", PASSWORD), "GROUP.LIST")))
     assert started("apart", ["a", 1], addresses=third.encode()).settle()[0] == FINISHED
 
 

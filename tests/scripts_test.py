@@ -77,7 +77,7 @@ def a_node_with_another_lua_stops(cluster):
     all_hold(cluster, "version", "Lua 5.1")
 
 
-def scripts_keep_to_their_group(cluster):
+def scripts_reach_all_groups(cluster):
     port = cluster.ports[0]
     for name, prefix in ("outer", "o:"), ("inner", "o:i:"):
         assert ask(port, "GROUP.CREATE", name, "PROTOCOL", "raft", "PREFIX", prefix) == "OK"
@@ -88,17 +88,17 @@ def scripts_keep_to_their_group(cluster):
         assert ask(port, "EVALSHA", sha, "1", home, "x") == ["x"]
         for prefix in "", "o:", "o:i:":
             answer = ask(port, "FCALL", "put", "1", home, prefix + "unnamed", "v")
-            assert answer.startswith("OK" if prefix == home else "-CROSSGROUP"), (home, prefix, answer)
+            assert answer == "OK" and ask(port, "GETDEL", prefix + "unnamed") == "v", (home, prefix, answer)
     answers = talk(port, ["MULTI"], ["FCALL", "put", "0", "a", "v"], ["SET", "o:", "2"], ["EXEC"])
     assert answers[-1] == ["OK", "OK"], answers
-    refused(ask(port, "EVAL", "redis.call('flushall')", "0"), "CROSSGROUP")
+    assert ask(port, "EVAL", "return #redis.call('keys', 'o:*')", "0") == 2
 
 
 def main():
     make_nodes_patient()
     with tempfile.TemporaryDirectory(prefix="lockstep-scripts-") as folder, Cluster(folder, "raft") as cluster:
         for step in (budgets_and_transactions, failover_and_restart, a_node_with_another_lua_stops,
-                     scripts_keep_to_their_group):
+                     scripts_reach_all_groups):
             step(cluster)
             cluster.check_alive(step.__name__)
             print("ok", step.__name__)

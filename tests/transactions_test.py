@@ -18,7 +18,7 @@ def multi_over_groups(one, two, three):
     assert answers[1] == 2
     assert one.multi("SELECT 1", "SET a:x other", "SET b:x other", "SELECT 0") == ["OK"] * 4
     assert three("GET a:x", "SELECT 1", "GET b:x", "SELECT 0") == ["1", "OK", "other", "OK"]
-    refused(one("MSET a:x 1 b:x 2"), "CROSSGROUP", "MULTI")
+    assert one("MSET a:alone 1 b:alone 2") == "OK" and three("MGET a:alone b:alone") == ["1", "2"]
 
 
 def once(client, token, *commands):
@@ -69,7 +69,7 @@ def values_travel(one, two, _):
     move = "local n = redis.call('DECRBY', KEYS[1], ARGV[1]) return {n, redis.call('INCRBY', KEYS[2], ARGV[1])}"
     assert one(("EVAL", move, "2", "a:from", "b:to", "5")) == [-5, 5]
     assert two("GET a:from", "GET b:to") == ["-5", "5"]
-    refused(one(("EVAL", "return redis.call('SET', 'b:other', 1)", "2", "a:from", "b:to")), "CROSSGROUP", "KEYS")
+    assert one(("EVAL", "return redis.call('INCR', 'b:other')", "2", "a:from", "b:to")) == 1 and two("GET b:other") == "1"
     assert one.multi("COPY a:from b:to DB 1") == [1]
     assert two("GET b:to", "SELECT 1", "GETDEL b:to", "SELECT 0") == ["5", "OK", "-5", "OK"]
 

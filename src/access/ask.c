@@ -6,7 +6,7 @@
 #include "base/panic.h"
 #include "contract/command.h"
 #include "node/node_admission.h"
-#include "node/node_visits.h"
+#include "node/node_shards.h"
 #include "service/kv/limits/kv_room.h"
 #include "service/kv/tx/tx_words.h"
 
@@ -85,11 +85,6 @@ static const char *hand_in(struct access *access, struct open_ask *open, struct 
     return error;
 }
 
-static bool reaches(const struct access *access, const struct ask *ask)
-{
-    return (ask->visits ? node_visit_group : node_reach_group)(access->node, ask->group);
-}
-
 static bool has_room(const struct access *access, const struct open_ask *open)
 {
     return node_request_room(access->node, open->ask.group, open->ask.read && !open->deferred);
@@ -119,7 +114,7 @@ bool ask_begin(struct access *access, const struct ask *ask)
     *open = (struct open_ask){.ask = *ask, .patience = await_begin(access, timeout_ns), .repeats = true};
     memcpy(open->command, ask->command.data, ask->command.size);
     open->ask.command.data = open->command;
-    if (!reaches(access, ask) || !has_room(access, open) || !is_admitted(access, ask)) {
+    if (!node_reach_group(access->node, ask->group) || !has_room(access, open) || !is_admitted(access, ask)) {
         enqueue(&access->asks, open);
     } else if (hand_in(access, open, NULL) != NULL) {
         heap_free(access->heap, open);
@@ -224,9 +219,9 @@ static void go_on(struct access *access, struct open_ask *open)
 {
     bool late = access->now_ns >= open->patience.until_ns;
     const char *error = NULL;
-    if (open->deferred && directory_is_sharded(node_directory(access->node)))
+    if (open->deferred && directory_is_divided(node_directory(access->node)))
         (void)route_group_of_command(node_directory(access->node), open->ask.command, &open->ask.group);
-    if (!reaches(access, &open->ask)) {
+    if (!node_reach_group(access->node, open->ask.group)) {
         error = "TRYAGAIN the group is no longer on this node; nothing was executed";
     } else if (needs_admission(&open->ask) && !open->ask.is_wanted(&open->ask)) {
         error = "ERR the client left while the request waited; nothing was executed";
@@ -263,7 +258,7 @@ int64_t ask_next_ns(const struct access *access)
     for (const struct open_ask *open = access->asks.first; open != NULL; open = open->next) {
         const struct patience *patience = &open->patience;
         int64_t due_ns = patience->again_ns > access->now_ns ? patience->again_ns : patience->until_ns;
-        if (!reaches(access, &open->ask))
+        if (!node_reach_group(access->node, open->ask.group))
             return access->now_ns;
         next_ns = due_ns < next_ns ? due_ns : next_ns;
     }

@@ -16,7 +16,6 @@ struct access;
 struct ask {
     uint32_t group;
     bool read;           /* a linearizable read, which needs no entry in the log */
-    bool visits;         /* the group is asked even if the node serves no clients from it (node/node_visits.h) */
     struct span command; /* encoded (contract/command.h), and borrowed for the call that begins the ask */
     int64_t timeout_ns;  /* the deadline is so long after the ask begins; 0: the node's request timeout */
     void (*done)(const struct ask *ask, const struct answer *answer); /* may be NULL */

@@ -18,7 +18,7 @@
 #include "node/node_tie.h"
 #include "service/commands.h"
 #include "service/kv/limits/kv_room.h"
-#include "node/node_visits.h"
+#include "node/node_shards.h"
 
 enum { GROUP = 5, DOOR = 3 };
 static const int64_t TIMEOUT_NS = NS_PER_S;
@@ -61,11 +61,6 @@ bool node_hosts(const struct node *node, uint32_t group)
 }
 
 bool node_reach_group(struct node *node, uint32_t group)
-{
-    return node_hosts(node, group);
-}
-
-bool node_visit_group(struct node *node, uint32_t group)
 {
     return node_hosts(node, group);
 }

@@ -2,11 +2,11 @@
  *
  * Keys under the prefix of a group belong to it, and all others to the shard of their slot, or to `default` if there
  * are no shards. The table is the node's own copy of the directory, which may be behind. That is safe, because
- * `default` and the shards refuse keys that are no longer their own (service/directory/kv_groups.h,
- * service/kv/shard/kv_shard.h).
+ * groups refuse keys that are no longer their own (service/kv/shard/).
  *
- * A node that leaves a group goes on serving it to the callers that it had, and to no new ones. Otherwise a node that
- * clients keep finding could never go. Callers' numbers ascend, so one number divides the old ones from the new. */
+ * A node that leaves a group to which it cannot forward goes on serving it to the callers that it had, and to no new
+ * ones. Otherwise a node that clients keep finding could never go. Callers' numbers ascend, so one number divides the
+ * old ones from the new. */
 #ifndef LOCKSTEP_ACCESS_ROUTE_H
 #define LOCKSTEP_ACCESS_ROUTE_H
 
@@ -37,6 +37,9 @@ enum route_reach {
 };
 /* `default` is always ROUTE_HERE. */
 enum route_reach route_reach(const struct access *access, const struct caller *caller, uint32_t group);
+
+/* Do all nodes serve that group to their clients, with or without a copy of it? */
+bool route_forwards(const struct access *access, uint32_t group);
 
 /* For what people are told. To decide anything else, ask node_can (node/capabilities.h). */
 bool route_is_gateway(const struct access *access);

@@ -10,7 +10,8 @@
  *  12   the password is the cluster's, and peers prove a secret; what rested on a right ends with it; a cluster's
  *       number tells its age; MQTT queues and routes from channels drop nothing; groups remember removed keys, and by
  *       how much their time is ahead; leases outlast nodes; a first split may stop half-way; values
- *       travel between groups as checkpoints have them
+ *       travel between groups as checkpoints have them; groups with a prefix know the prefixes within theirs, and
+ *       are closed before they are dropped
  *
  * A directory that holds anything above level 1 says so in its identity, which an older build refuses. */
 #ifndef LOCKSTEP_CONTRACT_LEVEL_H
@@ -36,6 +37,7 @@ enum {
     LEVEL_COMMAND_RATES = 12,   /* nodes report the commands of clients for each shard */
     LEVEL_TX_DO = 12,           /* commands can be marked as part of a transaction */
     LEVEL_RECORDS = 12,         /* transfers and loans consist of a checkpoint's records; any two groups use loans */
+    LEVEL_ONE_KEYSPACE = 12,    /* groups with a prefix follow the rules of shards */
     LEVEL_NEWEST = 12,
 };
 

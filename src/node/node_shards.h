@@ -16,8 +16,8 @@ const struct kv_shard *node_shard(const struct node *node, uint32_t group);
 /* The door through which a replica serves the remote members of other nodes. */
 enum { GUEST_DOOR = NODE_DOORS_MAX - 2 };
 
-/* May requests for that group be begun at this node now? In a sharded cluster this makes a remote member for a Raft or
- * Paxos group that is not hosted. node_hosts and node_group_status speak only of replicas. */
+/* May requests for that group be begun at this node now? This makes a remote member for a Raft or Paxos group that is
+ * not hosted. node_hosts and node_group_status speak only of replicas. */
 bool node_reach_group(struct node *node, uint32_t group);
 /* Would a request for that group leave this node at once? Not while the node knows no leader of it. */
 bool node_knows_orderer(const struct node *node, uint32_t group);

@@ -11,7 +11,7 @@
 #include "node/node_transfers.h"
 #include "node/remote/remote_marks.h"
 #include "node/shard/shard_leaders.h"
-#include "node/node_visits.h"
+#include "node/node_shards.h"
 #include "testing/fake_service.h"
 
 const struct directory *node_directory(const struct node *node)
@@ -165,11 +165,6 @@ bool node_hosts(const struct node *node, uint32_t group)
 }
 
 bool node_reach_group(struct node *node, uint32_t group)
-{
-    return node_hosts(node, group);
-}
-
-bool node_visit_group(struct node *node, uint32_t group)
 {
     return node_hosts(node, group);
 }

@@ -12,6 +12,7 @@
 #include "base/array.h"
 #include "base/hash.h"
 #include "base/panic.h"
+#include "base/sorted.h"
 #include "node/gateway/gateway.h"
 #include "node/kernel/node_first_level.h"
 #include "node/kernel/node_parts.h"
@@ -68,10 +69,7 @@ static bool can_host(const struct node *node, const struct group_spec *spec)
 
 static void insert(struct node *node, struct member *member)
 {
-    uint32_t place = node->member_count++;
-    for (; place > 1 && node->members[place - 1]->spec->group > member->spec->group; place--)
-        node->members[place] = node->members[place - 1];
-    node->members[place] = member;
+    sorted_insert(node->members + 1, node->member_count++ - 1, member, listed->spec->group > added->spec->group);
     node->hosting_changes++;
     node_awake_add(member);
 }

@@ -5,7 +5,7 @@
 #include "node/kernel/node_parts.h"
 
 static const char no_memory[] = "OOM the node has no memory to put the read into the log; it has not been executed";
-const char lane_dropped_refused[] = "ERR the group was dropped before the command was executed";
+const char lane_dropped_refused[] = "TRYAGAIN the group was dropped before the command was executed";
 static const char dropped_unknown[] = "INDETERMINATE the group was dropped; the command may have been executed before";
 static const char reply_lost[] =
     "INDETERMINATE the command was executed once, but its answer is lost (this node was filled from a peer)";

@@ -155,14 +155,13 @@ static bool can_rest(struct member *member)
            member->role->is_settled(member);
 }
 
-/* With shards or replicas a restart counts however short it is, since a node without a seat says nothing to the group
- * after it. */
+/* A restart counts however short it is, since a node without a seat says nothing to the group after it. */
 static uint64_t nodes_heard(const struct node *node)
 {
     uint64_t digest = 0;
     for (const struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++)
         if (peer_is_node(peer) && member_hears_node(node->awake, peer->id))
-            digest = hash_mix(digest, peer->id + (node->directory.sharded || peer->copies ? peer->incarnation : 0));
+            digest = hash_mix(digest, peer->id + peer->incarnation);
         else if (peer_is_dormant(peer))
             digest = hash_mix(digest, peer->id + ~node_peer_latest_start(node, peer->id));
     return digest;

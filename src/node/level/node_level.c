@@ -128,6 +128,8 @@ static void member_level_turn(struct member *member)
         return;
     proposal_of(member)->level_again_ns = node->now_ns + PROPOSE_AGAIN_S * NS_PER_S;
     struct node_levels levels = levels_of(member);
+    if (member != node->members[0]) /* members that are away spoke that level when the first group agreed on it */
+        levels.spoken = member_level(node->members[0]);
     if (rule_is_off(member->spec, RULE_LEVEL_AWAITS_ALL))
         levels.spoken = LEVEL_NEWEST;
     bool held = levels.holder != 0 && member == node->members[0] && !proposal_of(member)->level_asked;

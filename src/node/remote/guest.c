@@ -241,7 +241,7 @@ void guests_expect(struct member *member)
 {
     const struct directory *directory = &member->node->directory;
     const struct directory_group *listed = directory_find_number(directory, member->spec->group);
-    if (!member->role->holds_copy || listed == NULL || !group_is_heard_from_birth(directory, listed))
+    if (!member->role->holds_copy || listed == NULL || !group_is_heard_from_birth(listed))
         return;
     if (listed->shard.standing == SHARD_RESERVED)
         inherit(member, node_member_of(member->node, listed->shard.parent));

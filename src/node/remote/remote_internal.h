@@ -113,7 +113,6 @@ struct remote {
     bool is_open, insists; /* the replica has begun to tell; it is a follower that forwards */
     bool resumes, skipped; /* the next line must go on without a gap; that was given up */
     bool has_news;
-    bool visits;                /* it was made by node_visit_group */
     enum node_memory memory;    /* of the server, */
     bool is_overfull;           /* and node_is_overfull there */
     uint32_t refusals, lacking; /* in a row */
@@ -136,7 +135,6 @@ struct remotes {
     struct guest **guests;
     uint32_t guest_count, guest_capacity, serials;
     int64_t sweep_ns;
-    bool has_visited;
     bool servers_lack_memory;    /* that of some remote member is over its maxmemory */
     struct large_reply *replies; /* the oldest first */
     uint32_t reply_count, reply_capacity;
@@ -155,27 +153,16 @@ static inline struct remotes *remotes_of(const struct node *node)
     return node->parts[PART_remote];
 }
 
-/* Then no client's request uses it (node/node_visits.h). */
-static inline bool remote_only_visits(const struct remote *remote)
-{
-    const struct node *node = remote->member.node;
-    return remote->visits && !directory_is_sharded(&node->directory) &&
-           node_member_of(node, remote->member.spec->group) == NULL;
-}
-
 static inline uint8_t remote_wants(const struct remote *remote)
 {
-    if (remote_only_visits(remote))
-        return 0;
     const struct member *replica = node_member_of(remote->member.node, remote->member.spec->group);
     bool has_ties = member_has_ties(remote->phase == REMOTE_PREPARES && replica != NULL ? replica : &remote->member);
     return (uint8_t)(remote->member.node->notices_wanted | (has_ties ? WANTS_TIES : 0));
 }
 
 /* remote_member.c */
-/* Must the listeners of all nodes hear all that this group has ever done? That holds for a shard, and for a group with
- * a prefix that is younger than the first shard. */
-bool group_is_heard_from_birth(const struct directory *directory, const struct directory_group *listed);
+/* Must the listeners of all nodes hear all that this group has ever done? */
+bool group_is_heard_from_birth(const struct directory_group *listed);
 /* Has the replica executed nothing yet as a member of its own group? */
 bool replica_is_newborn(const struct member *replica);
 struct remote *remote_find(const struct node *node, uint32_t group);

@@ -6,7 +6,7 @@
 bool node_remote_mark(const struct node *node, uint32_t group, uint64_t *index)
 {
     const struct remote *remote = remote_find(node, group);
-    if (node->notices_wanted == 0 || remote == NULL || remote->phase == REMOTE_PREPARES || remote_only_visits(remote))
+    if (node->notices_wanted == 0 || remote == NULL || remote->phase == REMOTE_PREPARES)
         return false;
     *index = remote->member.state_index;
     return true;

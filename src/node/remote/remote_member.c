@@ -6,7 +6,6 @@
  * for it. */
 #include "base/array.h"
 #include "node/node_maxmemory.h"
-#include "node/node_visits.h"
 #include "node/remote/remote_internal.h"
 #include "node/remote/remote_rules.h"
 #include "node/succession/succession.h"
@@ -22,7 +21,7 @@ struct remote *remote_find(const struct node *node, uint32_t group)
 
 /* ---- making and dropping ---- */
 
-static bool may_be_remote(const struct node *node, uint32_t group)
+bool node_reaches_remotely(const struct node *node, uint32_t group)
 {
     const struct directory_group *listed = directory_find_number(&node->directory, group);
     if (listed == NULL || !node_can(node)->join_cluster)
@@ -32,17 +31,9 @@ static bool may_be_remote(const struct node *node, uint32_t group)
            service_find(listed->service) != NULL;
 }
 
-bool node_reaches_remotely(const struct node *node, uint32_t group)
+bool group_is_heard_from_birth(const struct directory_group *listed)
 {
-    return directory_is_sharded(&node->directory) && may_be_remote(node, group);
-}
-
-bool group_is_heard_from_birth(const struct directory *directory, const struct directory_group *listed)
-{
-    for (const struct directory_group *older = directory->groups; listed->prefix_size > 0 && older < listed; older++)
-        if (directory_is_shard(older))
-            return true;
-    return directory_is_shard(listed);
+    return listed->prefix_size > 0 || directory_is_shard(listed);
 }
 
 bool replica_is_newborn(const struct member *replica)
@@ -112,7 +103,7 @@ struct remote *remote_make(struct node *node, uint32_t group)
     node_wake_parts(node);
     remote->used_ns = node->now_ns;
     /* Listeners that are there already must hear what a new group has done since its birth. */
-    remote->resumes = remotes->wants_followed != 0 && group_is_heard_from_birth(&node->directory, listed);
+    remote->resumes = remotes->wants_followed != 0 && group_is_heard_from_birth(listed);
     uint32_t place = node_remote_place(node, group);
     memmove(node->remotes + place + 1, node->remotes + place, (node->remote_count++ - place) * sizeof(struct member *));
     node->remotes[place] = member;
@@ -343,7 +334,7 @@ bool node_reach_group(struct node *node, uint32_t group)
     if (replica != NULL && (!replica->role->is_fed || replica->stand_in != NULL || !is_being_filled(replica)))
         return true;
     struct remote *remote = remote_find(node, group);
-    if (remote != NULL && !remote_only_visits(remote)) {
+    if (remote != NULL) {
         remote->used_ns = node->now_ns;
         return true;
     }
@@ -353,20 +344,6 @@ bool node_reach_group(struct node *node, uint32_t group)
     if (listed->shard.standing == SHARD_RESERVED && node_is_to_host(node, listed))
         return replica != NULL; /* its twin is about to begin */
     return (replica != NULL ? stand_in_for(replica) : remote_make(node, group)) != NULL || replica != NULL;
-}
-
-bool node_visit_group(struct node *node, uint32_t group)
-{
-    if (node_reach_group(node, group))
-        return true;
-    if (directory_is_sharded(&node->directory) || !may_be_remote(node, group) ||
-        node_is_to_host(node, directory_find_number(&node->directory, group)))
-        return false;
-    struct remote *remote = remote_find(node, group);
-    if (remote == NULL && (remote = remote_make(node, group)) == NULL)
-        return false;
-    remote->used_ns = node->now_ns;
-    return remote->visits = remotes_of(node)->has_visited = true;
 }
 
 enum node_memory node_group_memory(const struct node *node, uint32_t group)
@@ -399,7 +376,7 @@ bool node_expects_updates(const struct node *node, uint32_t group)
 bool node_memory_varies(const struct node *node)
 {
     return remotes_of(node)->servers_lack_memory ||
-           (node->memory != MEMORY_ROOM && directory_is_sharded(&node->directory));
+           (node->memory != MEMORY_ROOM && directory_is_divided(&node->directory));
 }
 
 /* Listeners do not depend on a group that can have no keys, such as the broker's. */
@@ -407,16 +384,16 @@ static uint8_t awaited_notices(const struct remote *remote)
 {
     const struct node *node = remote->member.node;
     uint8_t awaited = (uint8_t)(node->notices_wanted & ~(remote->wants | remote->excused));
-    if (awaited == 0 || remote->phase == REMOTE_PREPARES || remote_only_visits(remote))
+    if (awaited == 0 || remote->phase == REMOTE_PREPARES)
         return 0;
     const struct directory_group *listed = directory_find_number(&node->directory, remote->member.spec->group);
-    return listed != NULL && (listed->prefix_size > 0 || directory_is_shard(listed)) ? awaited : 0;
+    return listed != NULL && group_is_heard_from_birth(listed) ? awaited : 0;
 }
 
 bool node_notices_flow(const struct node *node)
 {
     const struct remotes *remotes = remotes_of(node);
-    if (directory_is_sharded(&node->directory) && (node->notices_wanted & ~remotes->wants_followed) != 0)
+    if (directory_is_divided(&node->directory) && (node->notices_wanted & ~remotes->wants_followed) != 0)
         return false;
     for (uint32_t i = 0; i < node->remote_count; i++)
         if (awaited_notices(remote_at(node, i)) != 0)
@@ -478,22 +455,10 @@ static void follow_replica(struct member *replica)
     remote->server = replica->orderer;
 }
 
-/* A node that joins a group which it has visited goes on in the same session. */
-static void follow_visit(struct member *replica)
-{
-    struct remote *remote = remote_find(replica->node, replica->spec->group);
-    if (remote != NULL)
-        replica->stand_in = &remote->member;
-    else if (is_idle(replica) && may_be_remote(replica->node, replica->spec->group))
-        number_from(&replica->lanes[0], remotes_of(replica->node)->next_number);
-}
-
 void remotes_follow(struct node *node)
 {
     struct remotes *remotes = remotes_of(node);
-    if (!directory_is_sharded(&node->directory)) {
-        for (uint32_t i = 1; remotes->has_visited && remotes->changes_seen == 0 && i < node->member_count; i++)
-            follow_visit(node->members[i]);
+    if (node->directory.count == 0) {
         remotes->changes_seen = UINT64_MAX;
         remotes->wants_followed = UINT8_MAX;
         return;

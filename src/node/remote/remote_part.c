@@ -50,7 +50,7 @@ static bool wants_turn(const struct node *node)
     for (uint32_t i = 0; i < remotes->guest_count; i++)
         if (line_can_send(&remotes->guests[i]->line, node, remotes->guests[i]->node))
             return true;
-    return node->notices_wanted != remotes->wants_followed && directory_is_sharded(&node->directory);
+    return node->notices_wanted != remotes->wants_followed && node->directory.count > 0;
 }
 
 static int64_t idle_until_ns(const struct node *node)
@@ -58,8 +58,7 @@ static int64_t idle_until_ns(const struct node *node)
     const struct remotes *remotes = remotes_of(node);
     bool is_used = node->remote_count > 0 || remotes->guest_count > 0 || remotes->reply_count > 0 ||
                    remotes->servers_lack_memory;
-    return is_used || directory_is_sharded(&node->directory) || remotes->wants_followed != UINT8_MAX ? PART_STEADY
-                                                                                                     : PART_IDLE;
+    return is_used || node->directory.count > 0 || remotes->wants_followed != UINT8_MAX ? PART_STEADY : PART_IDLE;
 }
 
 static void receive(struct node *node, struct peer *from, const struct header *header, struct span body)
@@ -100,8 +99,6 @@ static void peer_hint(struct node *node, uint32_t peer, enum peer_state state)
 static void member_made(struct member *member)
 {
     remotes_of(member->node)->changes_seen = 0;
-    if (remotes_of(member->node)->has_visited)
-        node_wake_parts(member->node);
 }
 
 static void view_changed(struct member *member)

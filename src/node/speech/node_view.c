@@ -116,7 +116,7 @@ static bool is_former_start(const struct member *member, const struct row *row)
 {
     const struct peer *peer = node_peer_of(member->node, row->who);
     return peer != NULL && peer_is_node(peer) && node_peer_latest_start(member->node, row->who) > row->value &&
-           (directory_is_sharded(&member->node->directory) || peer->copies || member_seats(member, row->who)) &&
+           (member->node->directory.count > 0 || peer->copies || member_seats(member, row->who)) &&
            !is_always_in_view(member, row->who);
 }
 

@@ -77,6 +77,11 @@ struct directory_group {
     struct directory_shard shard;
 };
 
+static inline struct span directory_prefix_of(const struct directory_group *group)
+{
+    return span_of(group->prefix, group->prefix_size);
+}
+
 struct directory_client {
     uint32_t node;
     uint8_t key[DIRECTORY_KEY_SIZE]; /* all zeros: none, which is enough for groups that only mask crashes */
@@ -139,8 +144,10 @@ const struct directory_group *directory_find_number(const struct directory *dire
  * of its slot. */
 const struct directory_group *directory_owner(const struct directory *directory, struct span key);
 /* The group that owns the prefix of `group` but for `group` itself, or NULL: `default` does, or `group` has no prefix.
- * Keys with that prefix which it holds are out of reach as long as `group` is there. */
+ */
 const struct directory_group *directory_around(const struct directory *directory, const struct directory_group *group);
+/* The highest number of a group whose prefix begins with that one and is longer, or 0. */
+uint32_t directory_newest_prefix(const struct directory *directory, struct span within);
 bool directory_has_member(const struct directory_group *group, uint32_t node);
 
 /* Enrols a client. 0, also when that client is enrolled with the same key already, which changes nothing; ERROR_INVALID

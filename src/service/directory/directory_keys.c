@@ -54,6 +54,27 @@ bool command_find_key(const struct command *command, key_test *test, void *conte
                                : find_among_keys(meant, test, context, out);
 }
 
+struct span command_patterns(const struct command *command)
+{
+    struct span rest = command->arguments, key;
+    return (command->op == OP_SORT || command->op == OP_SORT_RO) && argument_next(&rest, &key) ? rest
+                                                                                               : (struct span){0};
+}
+
+bool command_pattern_next(struct span *rest, struct span *head)
+{
+    for (struct span word; argument_next(rest, &word);) {
+        if ((!command_word_is(word, "by") && !command_word_is(word, "get")) || !argument_next(rest, head))
+            continue;
+        const uint8_t *star = head->size > 0 ? memchr(head->data, '*', head->size) : NULL;
+        if (star != NULL) {
+            head->size = (size_t)(star - head->data);
+            return true;
+        }
+    }
+    return false;
+}
+
 struct search {
     const struct directory *directory;
     const struct directory_group *owner;

@@ -14,4 +14,9 @@ bool command_find_key(const struct command *command, key_test *test, void *conte
 const struct directory_group *directory_owner_of_command(const struct directory *directory,
                                                          const struct command *command);
 
+/* The patterns of SORT name keys too. The first gives the arguments among which they are, which is none for another
+ * command. The second takes the next pattern, and gives the part before its star. */
+struct span command_patterns(const struct command *command);
+bool command_pattern_next(struct span *rest, struct span *head);
+
 #endif

@@ -74,3 +74,14 @@ const struct directory_group *directory_around(const struct directory *directory
 {
     return group->prefix_size > 0 ? directory_owner(directory, span_of(group->prefix, group->prefix_size - 1)) : NULL;
 }
+
+uint32_t directory_newest_prefix(const struct directory *directory, struct span within)
+{
+    uint32_t newest = 0;
+    for (uint32_t at = count_up_to(directory, within);
+         at < directory->prefix_count && key_begins_with(text_of(directory, &directory->prefixes[at]), within); at++) {
+        uint32_t number = directory->groups[directory->prefixes[at].place].number;
+        newest = number > newest ? number : newest;
+    }
+    return newest;
+}

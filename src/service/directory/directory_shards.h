@@ -17,6 +17,12 @@ static inline bool directory_is_sharded(const struct directory *directory)
     return directory->sharded;
 }
 
+/* Does any group but `default` own keys? */
+static inline bool directory_is_divided(const struct directory *directory)
+{
+    return directory->sharded || directory->prefix_count > 0;
+}
+
 /* Then a node does not write its file of groups for each change of a shard that it does not host. */
 static inline bool directory_has_many_shards(const struct directory *directory)
 {

@@ -26,9 +26,6 @@ enum { HEAD_SIZE = 8, HEAD_MAGIC = 0x5244474c, WHY_SIZE = 192, CHANGE_SIZE_MAX =
 
 static const char no_memory[] = "OOM no memory left for the directory of groups";
 static const char directory_changed[] = KV_GROUPS_CHANGED;
-#define HOLDS_PREFIX                                                                                                   \
-    " holds keys with that prefix, which nobody could reach any more; rename or delete them first, and let nobody "    \
-    "wait for one or hold a lock of such a name"
 
 struct kv_groups {
     const struct group_spec *spec; /* borrowed */
@@ -56,6 +53,7 @@ static bool make_room(struct kv_groups *self, const struct directory *directory)
 static void encode(struct kv_groups *self)
 {
     self->bytes.size = directory_encode(&self->directory, self->bytes.data);
+    kv_follow_directory(self->kv, &self->directory);
 }
 
 static void *groups_create(struct heap *heap, const struct group_spec *spec)
@@ -69,7 +67,6 @@ static void *groups_create(struct heap *heap, const struct group_spec *spec)
     self->kv = kv_service.create(heap, spec);
     if (self->kv == NULL || !make_room(self, &self->directory))
         return NULL; /* the rest goes with the heap */
-    kv_follow_directory(self->kv, &self->directory);
     encode(self);
     return self;
 }
@@ -205,9 +202,25 @@ static bool check_group(struct kv_groups *self, const struct delivery *delivery,
     return false;
 }
 
-static bool holds_prefix(const struct kv_groups *self, const struct directory_group *group)
+static bool has_one_keyspace(const struct delivery *delivery)
 {
-    return group->prefix_size > 0 && kv_holds_prefix(self->kv, span_of(group->prefix, group->prefix_size));
+    return delivery->level == 0 || delivery->level >= LEVEL_ONE_KEYSPACE;
+}
+
+/* Can this group give the prefix to the new one? False after an answered error. */
+static bool may_yield(const struct kv_groups *self, const struct delivery *delivery,
+                      const struct directory_group *group, struct buffer *reply)
+{
+    struct span prefix = directory_prefix_of(group);
+    const char *error = NULL;
+    if (prefix.size > 0 && kv_holds_prefix(self->kv, prefix))
+        error = kv_shard_of(self->kv)->group == 0 ? "ERR the group default" KV_HOLDS_PREFIX
+                                                  : "ERR a shard" KV_HOLDS_PREFIX;
+    else if (prefix.size > 0 && has_one_keyspace(delivery))
+        error = kv_prefix_refusal(self->kv, prefix);
+    if (error != NULL)
+        (void)reply_error(reply, error);
+    return error == NULL;
 }
 
 static void add_group(struct kv_groups *self, struct directory_group *group, struct buffer *reply)
@@ -223,19 +236,21 @@ static void create_group(struct kv_groups *self, const struct delivery *delivery
     struct directory_group group;
     if (!check_group(self, delivery, &group, reply))
         return;
-    if (group.prefix_size > 0 && self->directory.shard_count > 0)
+    bool is_nested = has_one_keyspace(delivery) && directory_around(&self->directory, &group) != NULL;
+    if (group.prefix_size > 0 && (self->directory.shard_count > 0 || is_nested))
         (void)reply_error(reply, directory_changed);
-    else if (holds_prefix(self, &group))
-        (void)reply_error(reply, "ERR the group default" HOLDS_PREFIX);
-    else
+    else if (may_yield(self, delivery, &group, reply))
         add_group(self, &group, reply);
 }
 
-static void drop_group(struct kv_groups *self, const struct command *command, struct buffer *reply)
+static void drop_group(struct kv_groups *self, const struct delivery *delivery, struct buffer *reply)
 {
-    struct span rest = command->arguments, name;
+    struct span rest = delivery->command.arguments, name;
     const struct directory_group *group = argument_next(&rest, &name) ? directory_find(&self->directory, name) : NULL;
-    if (group != NULL && directory_is_shard(group))
+    uint32_t closed;
+    if (has_one_keyspace(delivery) && take_number(&rest, &closed) && (group == NULL || group->number != closed))
+        (void)reply_simple(reply, "OK"); /* another node has dropped it first */
+    else if (group != NULL && directory_is_shard(group))
         (void)reply_error(reply, "ERR a shard cannot be dropped, since its slots would have no owner");
     else if (group == NULL || !directory_remove(&self->directory, name))
         (void)reply_error(reply, "ERR there is no group of that name; GROUP.LIST names those that there are");
@@ -438,10 +453,8 @@ static void enter_in_shard(struct kv_groups *self, const struct delivery *create
         (void)reply_error(reply, directory_changed);
         return;
     }
-    if (holds_prefix(self, &group)) {
-        (void)reply_error(reply, "ERR a shard" HOLDS_PREFIX);
+    if (!may_yield(self, create, &group, reply))
         return;
-    }
     const struct directory_group *owner = directory_owner(directory, span_of(group.prefix, group.prefix_size));
     forget_prefix(directory, owner != NULL && owner->prefix_size == group.prefix_size ? owner : NULL);
     forget_prefix(directory, directory_find(directory, span_string(group.name)));
@@ -459,7 +472,7 @@ static void take_prefix_step(struct kv_groups *self, const struct delivery *deli
     bool in_shard = kv_shard_of(self->kv)->group != 0;
     if (!take_number(&rest, &number) || number == UINT32_MAX ||
         (op != OP_PREFIX_FORGET && (!argument_next(&rest, &bytes) || !command_open(bytes, &create.command)))) {
-        (void)reply_error(reply, "ERR a malformed command about a prefix");
+        (void)reply_error(reply, KV_ERROR_PREFIX);
     } else if (op == OP_PREFIX_FORGET) {
         if (in_shard)
             forget_prefix(&self->directory, directory_find_number(&self->directory, number));
@@ -477,7 +490,7 @@ static void take_prefix_step(struct kv_groups *self, const struct delivery *deli
     } else if (op == OP_PREFIX_CLAIM) {
         use_up_number(&self->directory);
         (void)reply_simple(reply, "OK");
-    } else {
+    } else if (!has_one_keyspace(delivery) || may_yield(self, delivery, &group, reply)) {
         add_group(self, &group, reply);
     }
 }
@@ -514,7 +527,7 @@ static void deliver_own(struct kv_groups *self, const struct delivery *delivery,
     else if (op == OP_GROUP_CREATE)
         create_group(self, delivery, reply);
     else if (op == OP_GROUP_DROP)
-        drop_group(self, &delivery->command, reply);
+        drop_group(self, delivery, reply);
     else if (op == OP_SPLIT_RESERVE)
         reserve_heir(self, delivery, reply);
     else if (op == OP_SPLIT_END)
@@ -533,7 +546,7 @@ static void deliver_own(struct kv_groups *self, const struct delivery *delivery,
 static bool drops_topic(const struct kv_groups *self, const struct command *command)
 {
     struct span rest = command->arguments, name;
-    return command->op == OP_GROUP_DROP && argument_next(&rest, &name) &&
+    return command->op == OP_GROUP_DROP && command->argc == 1 && argument_next(&rest, &name) &&
            kv_topic_named(self->kv, name, &(struct topic){0});
 }
 
@@ -554,8 +567,11 @@ static void groups_deliver(void *service, const struct delivery *delivery, struc
         deliver_own(self, delivery, out->reply);
         return;
     }
-    const struct directory_group *owner = directory_owner_of_command(&self->directory, &delivery->command);
-    if (owner == NULL || kv_shard_of(self->kv)->has_range) { /* a shard refuses the key, and the node routes it anew */
+    /* Otherwise kv refuses the key, and the node routes the command anew. */
+    bool checks = self->directory.prefix_count > 0 && !has_one_keyspace(delivery) && !kv_shard_of(self->kv)->has_range;
+    const struct directory_group *owner = checks ? directory_owner_of_command(&self->directory, &delivery->command)
+                                                 : NULL;
+    if (owner == NULL) {
         kv_service.deliver(self->kv, delivery, out);
         return;
     }

@@ -1,15 +1,16 @@
 /* The service of the group `default`: the key-value service with the directory of groups beside it.
  *
  * One log orders both, so that it is agreed for each write whether it came before or after a group took over its keys:
- * a command for keys that belong to another group is answered with TRYAGAIN and changes nothing. A node whose own view
- * of the directory is old therefore never strays a write into the wrong group.
+ * a command for keys that belong to another group is refused and changes nothing (kv/shard/kv_claims.h). A node whose
+ * own view of the directory is old therefore never strays a write into the wrong group.
  *
  * Its own commands reach it from the front, checked there as far as the programs that are present decide (registry of
  * protocols and services); here, what the replicated state decides:
  *
  *   GROUP.CREATE     name, protocol, service, prefix, k (u32), each member (u32), and from LEVEL_SETTINGS on maybe
  *                    KV_GROUPS_WITH followed by the settings, as one argument: OK or an error
- *   GROUP.DROP       name, of a topic too (service/topic/kv_topics.h): OK or an error
+ *   GROUP.DROP       name, of a topic too (service/topic/kv_topics.h): OK or an error. From LEVEL_ONE_KEYSPACE on
+ *                    the number (u32) of a closed group may follow, and then no other group of that name is dropped
  *   GROUP.ENROL      client (u32), key (64 bytes, all zeros for none): OK or an error
  *   GROUP.EXPEL      client (u32): OK or an error
  *   GROUP.DIRECTORY  (read) a bulk string: the directory's bytes (directory.h)
@@ -23,7 +24,8 @@
  * All other commands go to kv, unchanged.
  *
  * Shards run this service too, because they begin as copies of `default`. They keep only the groups with a prefix,
- * and refuse their keys. So a new prefix must enter every shard before the directory lists it. The group's number ties
+ * and refuse their keys. So a new prefix must enter every shard before the directory lists it, and every group
+ * whose prefix it begins with (PREFIX_YIELD). The group's number ties
  * the steps together, as the first argument (u32) of these commands. The second is the GROUP.CREATE.
  *
  *   PREFIX_CLAIM     in `default`: checks the group, and uses up that number if it is the next one. The number after it

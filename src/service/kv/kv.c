@@ -241,7 +241,7 @@ static void execute_any(struct kv *kv, const struct delivery *delivery, struct b
     kv_answer_begin(&call, !delivery->unawaited);
     if (delivery->command.op == OP_TICK)
         kv_call_null(&call);
-    else if (kv->shard.has_range && kv_shard_refuses(&call, &delivery->command))
+    else if (kv_shard_checks_keys(kv) && kv_shard_refuses(&call, &delivery->command))
         defer_followers(&call);
     else if (kv_maxmemory_defers(&call, &delivery->command))
         tx_defer(&call);

@@ -29,6 +29,12 @@ extern const struct service kv_service;
 /* True when a state of that service holds a key that begins with `prefix`, which is not empty; expired keys that are
  * not yet deleted count, and those that somebody waits for. Looks at all keys. */
 bool kv_holds_prefix(const void *self, struct span prefix);
+#define KV_HOLDS_PREFIX                                                                                                \
+    " holds keys with that prefix, which nobody could reach any more; rename or delete them first, and let nobody "    \
+    "wait for one or hold a lock of such a name"
+#define KV_ERROR_PREFIX "ERR a malformed command about a prefix"
+/* The other reasons for which it cannot give that prefix to a new group, from LEVEL_ONE_KEYSPACE on. NULL: none. */
+const char *kv_prefix_refusal(void *self, struct span prefix);
 
 /* For the laboratory: flips a bit of the state, as bad memory would. With an empty key it is one that no client can
  * see, and otherwise also one in the string of that key in database 0. False: there is no such string. */
@@ -36,7 +42,7 @@ bool kv_spoil(void *self, struct span key, uint64_t draw);
 /* Has that happened to this state, or to the one that it is a copy of? */
 bool kv_is_spoiled(const void *self);
 
-/* For the group that has the directory in its state: scripts keep to that. It is borrowed. */
+/* For a group that has the directory in its state, after each change of that. It is borrowed. */
 struct directory;
 void kv_follow_directory(void *self, const struct directory *directory);
 

@@ -2,10 +2,11 @@
  * it at every start; only the first is executed, so that none undoes a later change. */
 #include "service/kv/limits/kv_meter.h"
 #include "service/kv/call/kv_value.h"
+#include "service/kv/shard/kv_claims.h"
 
 void kv_inherit(struct kv_call *call)
 {
-    struct kv_value mark = kv_value_own(call->kv, "inherited");
+    struct kv_value mark = kv_value_own(call->kv, KV_ROW_INHERITED);
     if (items_count(&mark.items) > 0) {
         kv_call_null(call);
         return;

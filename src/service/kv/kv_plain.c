@@ -77,7 +77,7 @@ bool kv_plain_execute(struct kv *kv, const struct delivery *delivery, struct buf
     bool is_plain = delivery->read ? command->op == OP_GET && command->argc == 1
                                    : command->op == OP_SET && command->argc == 2;
     if (!is_plain || !is_quiet(kv, delivery) || !argument_next(&rest, &key) || key.size > KEY_SIZE_MAX ||
-        (kv->shard.has_range && kv_shard_is_foreign(kv, key)))
+        ((kv->shard.has_range || kv->shard.others.exist) && kv_shard_is_foreign(kv, key)))
         return false;
     kv->pool.usage = (struct item_usage){0};
     kv->change_counted = false;

@@ -1,6 +1,6 @@
 /* Errands (front_errand.h). Each question is an ask, and has a slot, of which the client hears nothing. */
 #include "front/resp/core/front_errand.h"
-#include "node/node_visits.h"
+#include "node/node_shards.h"
 
 static struct errand_part part_for(struct heap *heap, uint32_t group)
 {
@@ -26,7 +26,7 @@ bool errand_begin(struct connection *connection, const uint32_t *groups, uint32_
     errand->scope.area.end_slot = SLOT_COUNT;
     errand->count = count;
     errand->patience_ns = node_request_timeout_ns(connection->front->node);
-    errand->sharded = node_directory(connection->front->node)->shard_count > 0;
+    errand->sharded = front_keys_are_spread(connection->front);
     errand->next_group = node_directory(connection->front->node)->next_number;
     for (uint32_t i = 0; i < count; i++)
         errand->parts[i] = part_for(heap, groups[i]);
@@ -128,7 +128,6 @@ static bool part_send(struct connection *connection, struct errand_part *part)
         return false;
     const struct ask ask = {.group = part->group,
                             .read = errand->read,
-                            .visits = errand->visits,
                             .command = command,
                             .timeout_ns = errand->patience_ns,
                             .done = part_done,
@@ -190,7 +189,7 @@ enum front_outcome errand_go_on(struct front_call *call)
     for (struct errand_part *part = errand->parts; part < end; part++) {
         if (part->settled)
             continue;
-        const char *error = (errand->visits ? node_visit_group : node_reach_group)(call->front->node, part->group)
+        const char *error = node_reach_group(call->front->node, part->group)
                                 ? NULL
                                 : front_reach(connection, part->group, (struct span){0});
         if (error != NULL)

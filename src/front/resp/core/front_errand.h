@@ -32,9 +32,9 @@ struct errand {
     uint32_t missing_slots;   /* when the gaps were last asked for */
     bool read, sent;
     bool spurns_copies; /* this node's own copies have left a gap */
-    bool sharded;       /* the node knew of shards when it began */
+    bool sharded;       /* the node knew of other groups with keys when it began */
     bool gives_up;      /* on a group that does not answer, even if its client waits through outages */
-    bool visits;        /* as in struct ask */
+    bool with_prefixes; /* it goes to the groups with a prefix too (shards/all_shards.h) */
     bool default_waits; /* `default` gets the change only when all others have taken it (shards/all_shards.h) */
     bool has_changed;   /* some groups have answered the change */
     bool shown;         /* monitors have seen the client's command */

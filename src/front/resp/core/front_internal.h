@@ -398,8 +398,6 @@ struct key_owner front_owner(const struct directory *directory, const struct com
                              const struct resp_command *words);
 const char *front_route_to(struct connection *asker, const struct key_owner *owner, uint32_t *group);
 uint32_t front_group_of_key(const struct front *front, struct span key);
-/* Has the command itself, which wraps none, keys of several groups? */
-bool front_crosses(const struct front_call *call);
 /* NULL when the group has a member here, else the error that says where; `key` is one that is asked for. */
 const char *front_reach(struct connection *asker, uint32_t group, struct span key);
 const char *front_moved(struct connection *asker, uint32_t group, struct span key);
@@ -418,9 +416,18 @@ void front_reply_digest(struct buffer *reply, const uint8_t digest[KV_DIGEST_SIZ
 bool front_group_has_keys(const struct directory_group *group);
 /* The groups with keys that are hosted here, shards included and `default` first; returns how many. */
 uint32_t front_key_groups(const struct front *front, uint32_t groups[FRONT_GROUPS_MAX]);
-bool front_has_prefix_groups(const struct front *front);
-/* Does any group but `default` own keys? */
-bool front_keys_are_spread(const struct front *front);
+/* Does any group but `default` own keys? A command, a MULTI or a pipeline over several then becomes a transaction. */
+static inline bool front_is_divided(const struct front *front)
+{
+    return directory_is_divided(node_directory(front->node));
+}
+
+/* The same, but already from the moment at which the first split is listed. */
+static inline bool front_keys_are_spread(const struct front *front)
+{
+    return node_directory(front->node)->shard_count + node_directory(front->node)->prefix_count > 0;
+}
+
 bool front_covers_all_groups(const struct front *front);
 /* Does that command, which concerns all shards, also concern the groups with a prefix? */
 bool front_covers_prefix_groups(const struct front *front, uint16_t op);

@@ -1,6 +1,5 @@
 /* Which groups have keys. */
 #include "front/resp/core/front_internal.h"
-#include "front/resp/shards/all_shards.h"
 #include "node/node_members.h"
 
 bool front_group_has_keys(const struct directory_group *group)
@@ -18,20 +17,6 @@ uint32_t front_key_groups(const struct front *front, uint32_t groups[FRONT_GROUP
             node_hosts(front->node, directory->groups[i].number))
             groups[count++] = directory->groups[i].number;
     return count;
-}
-
-bool front_has_prefix_groups(const struct front *front)
-{
-    const struct directory *directory = node_directory(front->node);
-    for (uint32_t i = 0; i < directory->count; i++)
-        if (front_group_has_keys(&directory->groups[i]))
-            return true;
-    return false;
-}
-
-bool front_keys_are_spread(const struct front *front)
-{
-    return front_has_shards(front) || front_has_prefix_groups(front);
 }
 
 const char *front_name_of_group(const struct front *front, uint32_t number)

@@ -19,7 +19,6 @@ enum { PREVIEWS_MAX = 512, PREVIEW_WORDS_MAX = 2048, PREVIEW_BYTES_MAX = 64 << 1
 struct key_owner {
     uint32_t group, other; /* of the first key, and of the first that has another one; else the same */
     struct span key;       /* the first */
-    bool is_guarded;       /* the command is under GUARD; known only if the groups differ */
 };
 
 struct preview {

@@ -3,10 +3,10 @@
  * access/route.h decides that. This file finds the keys among the words, and says in RESP where a group is not here.
  * Most commands without keys belong to `default`.
  *
- * A node without a member of the group answers as Redis Cluster does, "MOVED slot host:port", with the node that
- * CLUSTER SLOTS names for the key's slot, so that redis-cli -c and cluster clients find it. A gateway
- * serves all groups whose answers it can compare, and says of the others why not; it sends nobody to a single node that
- * did not ask for that. */
+ * A node forwards to a Raft or Paxos group of which it has no member. For any other it answers as Redis Cluster does,
+ * "MOVED slot host:port", with the node that CLUSTER SLOTS names for the key's slot, so that redis-cli -c and cluster
+ * clients find it. A gateway serves all groups whose answers it can compare, and says of the others why not; it sends
+ * nobody to a single node that did not ask for that. */
 #include "front/resp/core/topology/slot_map.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
@@ -14,17 +14,6 @@
 #include "node/node_members.h"
 #include "node/node_suspended.h"
 #include "protocol/registry.h"
-
-static const char *crossing(struct front *front, const struct key_owner *owner)
-{
-    buffer_clear(&front->text);
-    front_print(&front->text,
-                "CROSSGROUP keys of group '%s' and of group '%s' in one command; nothing was executed: "
-                "%sit works between MULTI and EXEC",
-                front_name_of_group(front, owner->group), front_name_of_group(front, owner->other),
-                owner->is_guarded ? "without GUARD " : "");
-    return front_error_text(front);
-}
 
 struct span front_member_address(const struct connection *asker, uint32_t group)
 {
@@ -123,25 +112,6 @@ uint32_t front_group_of_key(const struct front *front, struct span key)
     return route_group_of_key(node_directory(front->node), key);
 }
 
-bool front_crosses(const struct front_call *call)
-{
-    const struct command_spec *spec = call->spec;
-    if (node_directory(call->front->node)->count == 0 || !command_has_keys(spec) ||
-        (spec->key_flags & KEY_NOT_KEY) != 0)
-        return false;
-    struct command_keys keys = command_keys_begin(spec, call->words.count - 1);
-    uint32_t first = GROUP_ANY;
-    for (uint32_t place = 1; place < call->words.count; place++) {
-        if (!command_keys_take(&keys, call_argument(call, place)))
-            continue;
-        uint32_t group = front_group_of_key(call->front, call_argument(call, place));
-        if (first != GROUP_ANY && group != first)
-            return true;
-        first = group;
-    }
-    return false;
-}
-
 struct key_owner front_owner(const struct directory *directory, const struct command_spec *spec,
                              const struct resp_command *words)
 {
@@ -149,9 +119,7 @@ struct key_owner front_owner(const struct directory *directory, const struct com
     if (directory->count == 0)
         return owner;
     struct resp_command layer = *words;
-    bool is_guarded = false;
     do {
-        is_guarded |= spec->op == OP_GUARD;
         struct command_keys keys = command_keys_begin(spec, layer.count - 1);
         bool keyed = command_has_keys(spec) && (spec->key_flags & KEY_NOT_KEY) == 0;
         for (uint32_t place = 1; keyed && place < layer.count; place++) {
@@ -162,7 +130,7 @@ struct key_owner front_owner(const struct directory *directory, const struct com
             if (owner.key.data == NULL)
                 owner = (struct key_owner){.group = group, .other = group, .key = word};
             else if (group != owner.group)
-                return (struct key_owner){owner.group, group, owner.key, is_guarded};
+                return (struct key_owner){owner.group, group, owner.key};
         }
     } while (command_wraps(spec->op) && front_unwrap(&spec, &layer));
     return owner;
@@ -171,7 +139,8 @@ struct key_owner front_owner(const struct directory *directory, const struct com
 const char *front_route_to(struct connection *asker, const struct key_owner *owner, uint32_t *group)
 {
     *group = owner->group;
-    return owner->other != owner->group ? crossing(asker->front, owner) : front_reach(asker, owner->group, owner->key);
+    return owner->other != owner->group ? "CROSSGROUP the keys belong to several groups; nothing was executed"
+                                        : front_reach(asker, owner->group, owner->key);
 }
 
 const char *front_route(struct connection *asker, const struct command_spec *spec, const struct resp_command *words,

@@ -30,7 +30,7 @@ static bool script_encode(struct buffer *out, const struct front_call *call)
     const struct node *node = call->front->node;
     uint8_t bytes[BORDERS_SIZE_MAX + SPOOL_BORDERS_SIZE_MAX];
     struct span borders = borders_of(call, bytes);
-    if (directory_is_sharded(node_directory(node)))
+    if (directory_is_divided(node_directory(node)))
         borders.size += kv_spool_borders(node_topics(call->front->node), bytes + borders.size);
     size_t rights_size = rights_carried_size(call);
     uint64_t size = front_encoded_size(&call->words, 1) + (borders.size > 0 ? ARGUMENT_HEADER_SIZE + borders.size : 0) +

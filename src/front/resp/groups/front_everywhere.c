@@ -1,18 +1,16 @@
 /* Commands that concern all groups with keys: those over a whole database, and those that change what each group has a
  * copy of (settings, scripts, functions).
  *
- * Groups have no common order. So a change is first handed in when each has just answered a read, and then to all at
- * once. If one fails in between, the client is told so, and repeats it. What must happen at one instant (a transaction)
- * is refused. So is SWAPDB beside a prefix group, since it cannot be repeated.
- *
- * With shards all of them may be in a MULTI, and a change of whole databases, functions or settings is a transaction
- * (tx/tx_stages.c). For the rest see shards/all_shards.h. */
+ * All of them may be in a MULTI, and a change of whole databases, functions or settings is a transaction
+ * (tx/tx_stages.c). The rest are errands (shards/all_shards.h). So is a change that a transaction cannot make, because
+ * a group for study cannot be in one. It is first handed in when each group has just answered a read, and then to all
+ * at once. If one fails in between, the client is told so, and repeats it. SWAPDB cannot be repeated, and is refused.
+ */
 #include "base/hash.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/members/membership.h"
 #include "front/resp/shards/all_shards.h"
 #include "front/resp/shards/join.h"
-#include "front/resp/shards/sharded.h"
 #include "front/resp/tx/tx.h"
 #include "node/capabilities.h"
 
@@ -41,7 +39,7 @@ static bool suits_transaction(const struct front_call *call)
 {
     struct front *front = call->front;
     const struct directory *directory = node_directory(front->node);
-    if (!shards_hide_groups(front) || scans_all_groups(call))
+    if (!front_is_divided(front) || scans_all_groups(call))
         return false;
     for (uint32_t i = 0; i < directory->count && covers_prefix_groups(call); i++)
         if (front_group_has_keys(&directory->groups[i]) &&
@@ -52,10 +50,8 @@ static bool suits_transaction(const struct front_call *call)
 
 bool front_everywhere_may_queue(const struct front_call *call)
 {
-    if (!front_keys_are_spread(call->front) || suits_transaction(call))
-        return true;
     /* While the first split is under way, `default` has all keys or refuses the transaction. */
-    return !shards_hide_groups(call->front) && !front_has_prefix_groups(call->front);
+    return !front_is_divided(call->front) || suits_transaction(call);
 }
 
 bool front_goes_everywhere(const struct front_call *call)
@@ -63,7 +59,7 @@ bool front_goes_everywhere(const struct front_call *call)
     if (scans_all_groups(call))
         return true;
     if (!covers_prefix_groups(call))
-        return front_has_shards(call->front);
+        return front_keys_are_spread(call->front);
     if ((call->spec->key_flags & (KEYS_OF_ALL_GROUPS | KEYS_OF_GROUPS_HERE)) == 0)
         return front_config_is_shared(call);
     /* A gateway hears of new groups late, so it asks before a change. */
@@ -164,8 +160,7 @@ static const struct directory_group *group_elsewhere(const struct connection *co
     const struct directory *directory = node_directory(front->node);
     for (uint32_t i = 0; i < directory->count; i++)
         if (front_group_has_keys(&directory->groups[i]) &&
-            (!node_reach_group(front->node, directory->groups[i].number) ||
-             route_came_late(&connection->front->access, &connection->caller, directory->groups[i].number)))
+            route_reach(&front->access, &connection->caller, directory->groups[i].number) != ROUTE_HERE)
             return &directory->groups[i];
     return NULL;
 }
@@ -241,11 +236,11 @@ static enum front_outcome join(struct front_call *call)
 enum front_outcome front_everywhere(struct front_call *call)
 {
     struct front *front = call->front;
-    if ((call->spec->op == OP_SWAPDB && front_has_prefix_groups(front) && !suits_transaction(call)) ||
-        front_multi_open(call->connection))
-        return front_refuse(call,
-                            "CROSSGROUP this concerns several groups, and cannot be atomic over them, as SWAPDB and "
-                            "the commands of a MULTI must be; nothing was executed");
+    if ((call->spec->op == OP_SWAPDB && !front_everywhere_may_queue(call)) || front_multi_open(call->connection))
+        return front_refuse(
+            call,
+            "CROSSGROUP this concerns a group that cannot be in a transaction, and so is not atomic, as SWAPDB and "
+            "the commands of a MULTI must be; nothing was executed");
     const struct directory_group *missing = covers_prefix_groups(call) ? group_elsewhere(call->connection) : NULL;
     if (missing != NULL && (call->spec->key_flags & KEYS_OF_ALL_GROUPS) != 0) {
         buffer_clear(&front->text);

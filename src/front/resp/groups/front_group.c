@@ -5,6 +5,7 @@
  * front_group_answer makes what the client gets. GROUP.CREATE is in front_group_create.c. */
 #include "front/resp/groups/front_group.h"
 #include "access/broker_link.h"
+#include "base/time.h"
 #include "contract/reply_read.h"
 #include "front/resp/core/front_errand.h"
 #include "front/resp/core/front_text.h"
@@ -12,8 +13,11 @@
 #include "front/resp/members/membership.h"
 #include "front/resp/tx/tx.h"
 #include "node/capabilities.h"
+#include "node/node_shards.h"
 #include "service/broker/broker.h"
 #include "service/directory/kv_groups.h"
+
+enum { LOOK_AGAIN_MS = 5 };
 
 static const char no_directory[] =
     "ERR this node has no directory of groups: its group default was not made by lockstep server";
@@ -121,18 +125,40 @@ static bool may_be_broker(const struct front *front, struct span name)
            (group == NULL || strcmp(group->service, BROKER_SERVICE) == 0);
 }
 
+/* `default` can drop the group now. The node must know it too, or the group would not be closed first. */
+static enum front_outcome directory_seen(struct front_call *call)
+{
+    struct errand *errand = call->connection->errand;
+    struct span answer = buffer_span(&errand->parts[0].answer);
+    int64_t now_ns = front_clock_ns(call->front, call->front->now_ns);
+    if (answer.data[0] == '-')
+        return front_refuse_with(call, answer);
+    if (directory_next_number(resp_content(answer)) <= node_directory(call->front->node)->next_number) {
+        errand_free(call->connection);
+        return drop_unless_busy(call);
+    }
+    node_directory_is_outdated(call->front->node);
+    errand->until_ns = errand->until_ns != 0 ? errand->until_ns : now_ns + errand->patience_ns;
+    return now_ns < errand->until_ns
+               ? front_postpone(call->connection, now_ns + LOOK_AGAIN_MS * NS_PER_MS)
+               : front_group_error(call, "TRYAGAIN a group has just been created; nothing was executed, send it again");
+}
+
 enum front_outcome front_group_drop(struct front_call *call)
 {
     if (call->words.count > 3 || (call->words.count == 3 && !front_same(call_argument(call, 2), "force")))
         return front_group_error(call, "ERR syntax error; it is GROUP.DROP name [FORCE]");
     if (span_equal(call_argument(call, 1), span_string("default")))
         return front_group_error(call, "ERR the group default holds the directory of groups and cannot be dropped");
-    if (call->words.count == 3 || !may_be_broker(call->front, call_argument(call, 1)))
+    const struct directory_group *group = directory_find(node_directory(call->front->node), call_argument(call, 1));
+    bool has_routes = call->words.count == 2 && may_be_broker(call->front, call_argument(call, 1));
+    if (!has_routes && group != NULL && !front_group_has_keys(group))
         return drop_unless_busy(call);
-    /* `default` is asked for the routes, because this node's copy may lag, and a gateway has none. */
+    /* `default` is asked, because this node's copy may lag, and a gateway has none. */
     if (!errand_begin(call->connection, &(uint32_t){0}, 1))
         return FRONT_STALL;
-    return errand_look(call, OP_ROUTE_LIST, routes_listed);
+    return has_routes ? errand_look(call, OP_ROUTE_LIST, routes_listed)
+                      : errand_look(call, OP_GROUP_DIRECTORY, directory_seen);
 }
 
 /* ---- clients ---- */

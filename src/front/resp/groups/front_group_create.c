@@ -301,7 +301,8 @@ enum front_outcome front_group_create(struct front_call *call)
         return topic_create(call);
     if (error != NULL || (error = check(call, &wish)) != NULL)
         return front_group_error(call, error);
-    if (wish.prefix.size > 0 && front_has_shards(call->front))
-        return shard_prefix_create(call, encode, &wish);
+    if (wish.prefix.size > 0 &&
+        (front_has_shards(call->front) || directory_owner(node_directory(call->front->node), wish.prefix) != NULL))
+        return shard_prefix_create(call, wish.prefix, encode, &wish);
     return front_group_update(call, encode, &wish);
 }

@@ -71,20 +71,6 @@ static void test_prefix_chooses_the_group(void **state)
     end(&f);
 }
 
-static void test_groups_do_not_mix(void **state)
-{
-    (void)state;
-    struct fixture f = begin();
-    static const char *const crossing[] = {"DEL a:1 b:1\r\n", "DEL a:1 plain\r\n", "MSET plain 1 b:1 2\r\n",
-                                           "MGET a:1 f:1\r\n", "RENAME a:1 b:1\r\n"};
-    for (size_t i = 0; i < sizeof crossing / sizeof crossing[0]; i++)
-        assert_has(client_answer(&f.w, f.c, crossing[i]), "-CROSSGROUP keys of group ");
-    assert_has(client_answer(&f.w, f.c, crossing[0]), "executed: it works between MULTI and EXEC");
-    assert_has(client_answer(&f.w, f.c, "GUARD a:lock 1 SET b:1 x\r\n"), "without GUARD it works");
-    assert_int_equal(f.w.node->executed_updates + f.w.node->executed_reads, 0);
-    end(&f);
-}
-
 static void test_other_nodes_are_named(void **state)
 {
     (void)state;
@@ -109,7 +95,6 @@ static void test_transactions_of_one_group_go_there(void **state)
     ASK("MULTI\r\nSET a:1 1\r\nINCR a:1\r\nPING\r\nEXEC",
         "+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n*3\r\n+OK\r\n:2\r\n+PONG\r\n");
     GROUP(1);
-    assert_has(client_answer(&f.w, f.c, "MULTI\r\nSET a:1 1\r\nDBSIZE\r\nEXEC\r\n"), "-CROSSGROUP");
     ASK("WATCH a:1\r\nMULTI\r\nSET a:1 5\r\nEXEC", "+OK\r\n+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n");
     GROUP(1);
     ASK("WATCH a:1\r\nWATCH b:1", "+OK\r\n+OK\r\n");
@@ -240,8 +225,6 @@ static void test_what_clients_see(void **state)
     f.w.node->hosted |= 1 << 4;
     ASK("SET a:b:1 x", "+OK\r\n");
     GROUP(4);
-    assert_has(client_answer(&f.w, f.c, "MSET a:1 x a:b:1 x\r\n"),
-               "-CROSSGROUP keys of group 'a' and of group 'inner'");
     end(&f);
 }
 
@@ -426,7 +409,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_prefix_chooses_the_group),
-        cmocka_unit_test(test_groups_do_not_mix),
         cmocka_unit_test(test_other_nodes_are_named),
         cmocka_unit_test(test_transactions_of_one_group_go_there),
         cmocka_unit_test(test_a_pipeline_keeps_its_order),

@@ -1,6 +1,6 @@
 /* What a node tells its groups unasked, once after it has started or they were made: to those beside `default`, the
- * settings and functions of that one, which a group takes only the first time (OP_INHERIT). This is handed in before
- * anything of this node's clients that could depend on it.
+ * settings, functions and scripts of that one, which a group takes only the first time (OP_INHERIT). This is handed in
+ * before anything of this node's clients that could depend on it.
  *
  * And before a handover: that the leases of its clients are not to end with it, however long it stays away. */
 #include "base/time.h"
@@ -10,6 +10,9 @@
 #include "node/node_copy.h"
 #include "node/node_members.h"
 #include "node/node_shards.h"
+#include "node/node_topics.h"
+#include "service/kv/script/script_rows.h"
+#include "service/kv/store/kv_row.h"
 
 static const int64_t AGAIN_NS = NS_PER_S;
 
@@ -21,26 +24,41 @@ static bool can_bequeath(const struct front *front, uint32_t group)
            first.state_index >= directory_find_number(node_directory(front->node), group)->created;
 }
 
-/* It fails while the copy executes a part of its log that is older than functions. */
+/* Appends a command as one argument, unless that would make the inheritance larger than a command may be. */
+static bool bequeath(struct front *front, struct buffer *out, uint16_t op, const struct span *words, uint32_t count)
+{
+    buffer_clear(&front->text);
+    if (!access_compose(&front->text, op, words, count))
+        return false;
+    if (out->size + ARGUMENT_HEADER_SIZE + front->text.size > front->access.command_bytes_max)
+        return true;
+    store_u32(out->data + COMMAND_COUNT_AT, load_u32(out->data + COMMAND_COUNT_AT) + 1);
+    return command_argument(out, buffer_span(&front->text));
+}
+
+/* `out` is empty. It fails while the copy executes a part of its log that is older than functions. */
 static bool inheritance_encode(struct front *front, struct buffer *out)
 {
     struct shared_settings settings = front_settings_now(front);
-    struct buffer *commands = &front->text, *functions = &front->value;
+    struct buffer *functions = &front->value;
     struct span dump = span_string("dump");
-    buffer_clear(commands);
+    buffer_clear(&front->text);
     buffer_clear(functions);
-    if (!front_settings_encode(&settings, commands) ||
+    if (!front_settings_encode(&settings, &front->text) || command_begin(out, OP_INHERIT, 0, 1) != 0 ||
+        !command_argument(out, buffer_span(&front->text)) ||
         !access_read_here(&front->access, 0, OP_FUNCTION_DUMP, &dump, functions) ||
         front_fate_of(buffer_span(functions)) != FATE_DONE)
         return false;
-    size_t first_size = commands->size;
     struct span restore[] = {span_string("restore"), resp_content(buffer_span(functions)), span_string("replace")};
-    if (!access_compose(commands, OP_FUNCTION_RESTORE, restore, 3))
-        return false;
-    struct span both[] = {span_of(commands->data, first_size),
-                          span_of(commands->data + first_size, commands->size - first_size)};
-    bool fits = COMMAND_HEADER_SIZE + 2 * ARGUMENT_HEADER_SIZE + commands->size <= front->access.command_bytes_max;
-    return access_compose(out, OP_INHERIT, both, fits ? 2 : 1);
+    bool whole = bequeath(front, out, OP_FUNCTION_RESTORE, restore, 3);
+    const struct kv *first = node_topics(front->node);
+    const struct items scripts = first != NULL ? kv_row_items(first, SCRIPT_LOADED) : (struct items){0};
+    struct items_cursor cursor = items_from(&scripts, 0);
+    for (struct item script; whole && items_next(&cursor, &script);)
+        whole = bequeath(front, out, OP_SCRIPT_LOAD, (struct span[]){span_string("load"), script.value}, 2);
+    if (whole)
+        command_end(out, 0);
+    return whole;
 }
 
 static bool binds_leases_in(struct front *front, uint32_t group, struct span node)

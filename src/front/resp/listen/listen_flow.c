@@ -9,7 +9,6 @@
 #include "base/time.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/listen/listen_events.h"
-#include "front/resp/shards/sharded.h"
 #include "node/node_shards.h"
 
 enum { OVER = -1 }; /* as flow_until_ns: nobody waits any longer for the copies that repeat their logs */
@@ -48,7 +47,7 @@ bool listen_flow_holds(struct connection *connection, enum audience_kind kind)
     struct front *front = connection->front;
     int64_t *until_ns = &front->listening.flow_until_ns;
     bool is_early = kind == AUDIENCE_SUBSCRIBERS && *until_ns != OVER && messages_may_be_old(front);
-    if ((!is_early && !shards_move_keys(node_directory(front->node))) || listen_refusal(connection) != NULL ||
+    if ((!is_early && !front_is_divided(front)) || listen_refusal(connection) != NULL ||
         !listener_join(connection, kind, span_string("")) || (!is_early && node_notices_flow(front->node)))
         return false;
     if (*until_ns <= 0)

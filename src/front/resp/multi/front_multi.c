@@ -13,7 +13,6 @@
 #include "front/resp/core/front_wrapper.h"
 #include "front/resp/core/resp_writer.h"
 #include "front/resp/multi/multi_state.h"
-#include "front/resp/shards/sharded.h"
 #include "front/resp/tx/tx.h"
 #include "service/kv/limits/kv_room.h"
 
@@ -62,9 +61,7 @@ enum front_outcome front_discard(struct front_call *call)
 static const char *join(struct front_call *call, struct transaction *transaction)
 {
     uint32_t group = GROUP_SEVERAL;
-    const char *error = front_crosses(call) || tx_spans(call)
-                            ? NULL
-                            : front_route(call->connection, call->spec, &call->words, &group);
+    const char *error = tx_spans(call) ? NULL : front_route(call->connection, call->spec, &call->words, &group);
     if (error == NULL)
         front_multi_add_group(transaction, group);
     return error;
@@ -96,7 +93,7 @@ void front_multi_queue(struct front_call *call)
             transaction->failed = true;
         transaction->count++;
         transaction->part_count++;
-        if (shards_hide_groups(call->front))
+        if (front_is_divided(call->front))
             transaction->group = GROUP_SEVERAL;
     }
     /* The front's own commands keep their names, which tell their subcommands. */
@@ -292,14 +289,19 @@ static enum front_outcome exec_submit(struct front_call *call)
     return FRONT_DONE;
 }
 
-/* In a sharded cluster the transaction is kept as one command, so that it can be repeated after a split. */
-static enum front_outcome exec_over_shards(struct front_call *call)
+/* The transaction is kept as one command, so that it can be repeated when its keys get another owner. */
+static enum front_outcome exec_over_groups(struct front_call *call)
 {
     struct connection *connection = call->connection;
     struct transaction *transaction = connection->transaction;
     struct buffer command = {.heap = call->front->heap};
     if (connection_unanswered(connection) > 0)
         return front_stall(connection, &for_answers);
+    if (transaction->subscribes) {
+        front_multi_reset(connection);
+        return answer(call,
+                      "CROSSGROUP a transaction over several groups takes no subscriptions; nothing was executed");
+    }
     size_t once_at = call->spec->op == OP_ONCE ? front_wrapper_begin(&command, call) : 0;
     bool whole = once_at != SIZE_MAX && exec_encode(&command, transaction, front_flags(connection));
     if (whole && call->spec->op == OP_ONCE)
@@ -307,21 +309,11 @@ static enum front_outcome exec_over_shards(struct front_call *call)
     uint32_t pending = connection->pending;
     enum front_outcome outcome = whole ? tx_span_encoded(call, buffer_span(&command)) : no_memory(call);
     buffer_free(&command);
+    if (connection->pending > pending)
+        connection_slot(connection, connection->tail - 1)->only_reads = only_reads(transaction);
     if (connection->pending == pending || transaction->local_count == 0)
         front_multi_reset(connection);
     transaction->open = false;
-    return outcome;
-}
-
-static enum front_outcome exec_over_groups(struct front_call *call)
-{
-    struct connection *connection = call->connection;
-    bool reads = only_reads(connection->transaction);
-    bool of_shards = shards_hide_groups(call->front) && !connection->transaction->subscribes;
-    uint32_t pending = connection->pending;
-    enum front_outcome outcome = of_shards ? exec_over_shards(call) : tx_exec(call);
-    if (connection->pending > pending)
-        connection_slot(connection, connection->tail - 1)->only_reads = reads;
     return outcome;
 }
 

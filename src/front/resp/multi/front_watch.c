@@ -5,7 +5,6 @@
 #include "base/number.h"
 #include "front/resp/core/front_errand.h"
 #include "front/resp/groups/front_group.h"
-#include "front/resp/shards/sharded.h"
 #include "service/kv/kv_exec.h"
 #include "service/kv/call/kv_value.h"
 
@@ -155,14 +154,12 @@ static bool encode_for(const struct front_call *call, struct errand_part *part)
 
 static enum front_outcome watch_in_groups(struct front_call *call)
 {
-    uint32_t groups[FRONT_GROUPS_MAX], count = 0;
-    uint32_t most = shards_tx_groups_max(call->front);
+    uint32_t groups[FRONT_GROUPS_MAX] = {0}, count = 0;
     for (uint32_t place = 1; place < call->words.count; place++) {
         uint32_t group = front_group_of_key(call->front, call_argument(call, place)), known = 0;
         while (known < count && groups[known] != group)
             known++;
-        const char *error = known == most ? "CROSSGROUP a transaction has at most 16 groups"
-                                          : front_reach(call->connection, group, call_argument(call, place));
+        const char *error = front_reach(call->connection, group, call_argument(call, place));
         if (error != NULL)
             return front_group_error(call, error);
         groups[known] = group;
@@ -204,10 +201,11 @@ enum front_outcome front_watch(struct front_call *call)
     if (size > front->access.command_bytes_max ||
         transaction->watched.size + size > connection->limits->query_bytes_max)
         return front_group_error(call, "ERR too many watched keys for the limits of a command");
-    if (front_crosses(call))
+    struct key_owner owner = front_owner(node_directory(front->node), call->spec, &call->words);
+    if (owner.other != owner.group)
         return watch_in_groups(call);
     uint32_t group;
-    const char *error = front_route(call->connection, call->spec, &call->words, &group);
+    const char *error = front_route_to(connection, &owner, &group);
     if (error != NULL)
         return front_group_error(call, error);
     if (!front_may_submit(connection, group, true))

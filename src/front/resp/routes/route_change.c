@@ -9,7 +9,7 @@
 #include "front/resp/core/front_text.h"
 #include "front/resp/routes/route_runner.h"
 #include "node/node_topics.h"
-#include "node/node_visits.h"
+#include "node/node_shards.h"
 #include "service/broker/broker_wire.h"
 
 enum { NAME = 1, SOURCE_KIND = 3, SOURCE = 4 }; /* places of arguments */
@@ -71,7 +71,7 @@ static enum front_outcome look(struct front_call *call)
     int64_t left_ns = connection->errand->until_ns - front_clock_ns(front, front->now_ns);
     if (left_ns <= 0 || (broker != NULL ? strcmp(broker->service, BROKER_SERVICE) != 0 : deletes(call)))
         return give_up(call);
-    if (broker == NULL || !node_visit_group(front->node, broker->number))
+    if (broker == NULL || !node_reach_group(front->node, broker->number))
         return look_later(call);
     struct buffer *client = &connection->errand->kept, *command = &connection->errand->command;
     buffer_clear(command);
@@ -95,7 +95,7 @@ static enum front_outcome stored(struct front_call *call)
         return FRONT_DONE;
     }
     errand->until_ns = front_clock_ns(call->front, call->front->now_ns) + PATIENCE_TIMEOUTS * errand->patience_ns;
-    errand->visits = errand->gives_up = true;
+    errand->gives_up = true;
     return look(call);
 }
 

@@ -1,8 +1,8 @@
 /* At which node a route runs (route_runner.h).
  *
- * That is the leader of `default`, if it can use the route's groups. With shards every node can. Without them only a
- * member can, so the route goes to the first leader of one of its groups that is a member of them all. Each such member
- * knows all these leaders and rosters, so the candidates agree without a message.
+ * That is the leader of `default`, if it can use the route's groups. Every node can use a Raft or Paxos group. Only a
+ * member can use another, so the route goes to the first leader of one of its groups that is a member of them all. Each
+ * such member knows all these leaders and rosters, so the candidates agree without a message.
  *
  * If no leader is a member of them all, it goes to the lowest such member that is up. Two that do not reach each other
  * may then both run it. That is harmless unless its source is a channel, whose messages both would get, so such a route
@@ -77,7 +77,11 @@ static uint32_t lowest_member_of_all(const struct front *front, const struct use
 static struct used_groups groups_needed(const struct front *front, const struct route *route)
 {
     const struct directory *directory = node_directory(front->node);
-    return directory_is_sharded(directory) ? (struct used_groups){0} : groups_of(directory, route);
+    struct used_groups all = groups_of(directory, route), needed = {0};
+    for (uint32_t i = 0; i < all.count; i++)
+        if (!route_forwards(&front->access, all.numbers[i]))
+            needed.numbers[needed.count++] = all.numbers[i];
+    return needed;
 }
 
 bool route_runs_here(const struct front *front, const struct route *route, uint32_t leader)

@@ -36,14 +36,17 @@ bool all_shards_begin(struct connection *connection, bool with_prefix_groups)
 {
     uint32_t groups[FRONT_GROUPS_MAX];
     struct shard_area all = {.end_slot = SLOT_COUNT};
-    return errand_begin(connection, groups, choose(connection, with_prefix_groups, all, groups));
+    if (!errand_begin(connection, groups, choose(connection, with_prefix_groups, all, groups)))
+        return false;
+    connection->errand->with_prefixes = with_prefix_groups;
+    return true;
 }
 
 bool all_shards_address(struct connection *connection, struct shard_area area)
 {
     uint32_t groups[FRONT_GROUPS_MAX];
     connection->errand->scope.area = area;
-    connection->errand->sharded = front_has_shards(connection->front);
+    connection->errand->sharded = front_keys_are_spread(connection->front);
     return errand_address(connection, groups, choose(connection, false, area, groups));
 }
 
@@ -132,6 +135,24 @@ static enum step last_step(struct errand *errand)
     return STEP_ASK_NEXT;
 }
 
+/* `default` has named a group that the node did not know when the errand began. */
+static enum step ask_new_groups(struct connection *connection)
+{
+    const struct directory *directory = node_directory(connection->front->node);
+    uint32_t groups[FRONT_GROUPS_MAX], count = choose(connection, true, (struct shard_area){0}, groups);
+    uint32_t first = connection->errand->next_group, asked = connection->errand->count;
+    if (connection->errand->parts[0].heir >= directory->next_number) {
+        node_directory_is_outdated(connection->front->node);
+        return STEP_AWAIT_DIRECTORY;
+    }
+    connection->errand->next_group = directory->next_number;
+    for (uint32_t i = 0; i < count; i++)
+        if (groups[i] >= first && !may_own_slots(connection->front, groups[i]) &&
+            errand_add_part(connection, groups[i]) == NULL)
+            return STEP_NO_MEMORY;
+    return connection->errand->count > asked ? STEP_ASK_NEXT : STEP_FINISH;
+}
+
 /* Takes in the answers, and leaves unsettled the parts that are to be asked next: new ones for gaps, or `default`. */
 static enum step next_step(struct connection *connection)
 {
@@ -151,6 +172,10 @@ static enum step next_step(struct connection *connection)
     }
     if (failed || front_rule_is_off(connection->front, SHARD_SLOTS_UNCHECKED))
         return last_step(errand);
+    bool misses_group = errand->with_prefixes && errand->parts[0].heir >= errand->next_group;
+    enum step step = misses_group ? ask_new_groups(connection) : STEP_FINISH;
+    if (step != STEP_FINISH)
+        return step;
     enum cover cover = shard_cover(connection);
     if (cover == COVER_WAIT) {
         connection->errand->spurns_copies = true;
@@ -255,7 +280,7 @@ static bool wrap_trial(const struct front *front, struct span load, struct buffe
 enum front_outcome all_shards_try_library(struct front_call *call, front_control *then)
 {
     struct errand *errand = call->connection->errand;
-    if (!directory_is_sharded(node_directory(call->front->node)) || !errand->sharded || errand->command.size == 0 ||
+    if (!front_is_divided(call->front) || !errand->sharded || errand->command.size == 0 ||
         !wrap_trial(call->front, buffer_span(&errand->command), &errand->parts[0].command))
         return then(call);
     for (uint32_t i = 1; i < errand->count; i++)

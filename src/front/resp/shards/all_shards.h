@@ -1,7 +1,8 @@
-/* Commands without keys in a sharded cluster.
+/* Commands without keys, where several groups have keys.
  *
  * A node's directory lags behind the shards. So each shard says with its answer which keys it had at that moment, and
- * the errand goes on until every key has been covered exactly once.
+ * the errand goes on until every key has been covered exactly once. `default` also names the newest group with a
+ * prefix, so none of those is missed either.
  *
  *     all_shards.c       that errand
  *     shard_cover.c      its gaps and overlaps

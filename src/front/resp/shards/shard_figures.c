@@ -10,14 +10,15 @@ static bool hosts_all_shards(const struct front *front)
     const struct directory *directory = node_directory(front->node);
     for (const struct directory_group *at = directory->groups; at != NULL && at < directory->groups + directory->count;
          at++)
-        if (at->shard.standing == SHARD_RESERVED || (directory_is_shard(at) && !node_hosts(front->node, at->number)))
+        if (at->shard.standing == SHARD_RESERVED ||
+            ((directory_is_shard(at) || front_group_has_keys(at)) && !node_hosts(front->node, at->number)))
             return false;
     return true;
 }
 
 bool shard_figures_are_wanted(const struct front_call *call)
 {
-    if (!front_has_shards(call->front))
+    if (!front_keys_are_spread(call->front))
         return false;
     if (call->spec->op == OP_DEBUG_DIGEST)
         return !hosts_all_shards(call->front) || node_directory(call->front->node)->transfer_count > 0;

@@ -5,7 +5,7 @@
 #include "front/resp/core/front_internal.h"
 
 /* Like front_group_update, where `encode` writes the GROUP.CREATE. */
-enum front_outcome shard_prefix_create(struct front_call *call, bool (*encode)(struct buffer *out, const void *context),
-                                       const void *context);
+enum front_outcome shard_prefix_create(struct front_call *call, struct span prefix,
+                                       bool (*encode)(struct buffer *out, const void *context), const void *context);
 
 #endif

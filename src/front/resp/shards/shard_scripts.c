@@ -4,8 +4,8 @@
  * into all groups. Every node has a copy of `default`, so from then on it sees without asking that the script is
  * loaded. A gateway has no copy, so it asks `default`, and believes the answer for a second.
  *
- * So a script that is loaded in `default` is not fetched for a group that lacks it, after a crash or because the group
- * is new. SCRIPT EXISTS denies such a script, and its client then loads it again. */
+ * So a script that is loaded in `default` is not fetched for a group that lacks it after a crash.
+ * SCRIPT EXISTS denies such a script, and its client then loads it again. */
 #include "base/crc32c.h"
 #include "base/time.h"
 #include "front/resp/core/front_wrapper.h"
@@ -52,7 +52,7 @@ void shard_scripts_forget(struct front *front)
 bool shard_script_may_be_missing(const struct front_call *call)
 {
     struct front *front = call->front;
-    if (!front_has_shards(front) || call->connection->errand != NULL)
+    if (!front_keys_are_spread(front) || call->connection->errand != NULL)
         return false;
     struct front_call inner = front_innermost(call);
     if (inner.spec->op != OP_EVALSHA && inner.spec->op != OP_EVALSHA_RO)

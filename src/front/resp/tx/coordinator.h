@@ -103,6 +103,7 @@ struct stages {
 struct lessons {
     struct buffer wanted;   /* a parcel that names keys which the host must borrow, although no command declares them */
     struct buffer refusals; /* for each guard that has failed, two arguments: its check and the error */
+    bool has_patterns;      /* so the host must know whose any key is */
     bool has_keeper;
     uint32_t keeper;       /* a shard that has a long queue, and so is to be the host */
     uint32_t slot_changes; /* node_slot_changes, when an attempt that holds all shards was last turned away */
@@ -145,7 +146,7 @@ struct coordinator {
     struct route *routes; /* in the order of the commands */
     bool has_pieces;      /* a command was cut into several */
     bool checks_pieces;   /* they all run before the step that decides, and an error in one undoes the others */
-    struct buffer whole;  /* in a sharded cluster: the encoded command, for a repetition (tx_span.c) */
+    struct buffer whole;  /* unless it stays open: the encoded command, for a repetition (tx_span.c) */
     bool repeats;         /* it was aborted by a split or a conflict, and its job goes to a new transaction */
     bool in_order;        /* it is such a repetition, and takes its groups one after the other */
     bool queues;          /* its first move has TX_QUEUES, and is made before the others (batch.c) */
@@ -287,15 +288,13 @@ void cut_join_all(struct coordinator *coordinator, struct buffer *out);
 /* Plans the encoded command as a new transaction of the connection, and runs it for that slot. Returns NULL, or an
  * error's text; then the connection has no transaction. It takes over the lessons, unless they are NULL. */
 const char *span_begin(struct connection *connection, uint32_t sequence, struct span command, struct lessons *lessons);
-/* Is it a SORT with a pattern that may name a key of another slot? */
-bool span_has_patterns(struct command command);
+/* Is it a SORT with a pattern that may name a key of another group or slot? */
+bool span_has_patterns(const struct directory *directory, struct command command);
 
 /* tx_once.c. Functions that return false or leave a buffer short have run out of memory. */
-/* Takes the token and the user from an ONCE, before the moves are planned. */
-bool once_begin(struct coordinator *coordinator, const struct front_call *call);
 /* Notes what the token stands for. `commands` are as for plan_commands; `spans` says that they, without the watched
  * keys, belong to several groups. */
-bool once_identify(struct coordinator *coordinator, struct span commands, bool spans);
+bool once_identify(struct coordinator *coordinator, struct span commands, bool spans, uint32_t home);
 /* Appends the TX_ONCE around the step that decides; with an empty step, one that only looks for the record. */
 bool once_encode(const struct coordinator *coordinator, struct span step, struct buffer *out);
 /* Appends the answer that the client gets from a record. */

@@ -7,7 +7,7 @@
  * A request that needs more room for its answer goes again when the reserve has that much (front_reserve.h) and its
  * client has read most of the earlier answers.
  *
- * A shard's refusal is a deferral too. So in a sharded cluster each deferred request is routed anew, and those that go
+ * A group's refusal of a key is a deferral too. So each deferred request is routed anew, and those that go
  * together are those of one group. */
 #include "front/resp/block/block_state.h"
 #include "front/resp/tx/span_wait.h"
@@ -15,7 +15,6 @@
 #include "front/resp/memory/front_memory.h"
 #include "front/resp/core/front_rules.h"
 #include "front/resp/multi/multi_state.h"
-#include "front/resp/shards/sharded.h"
 #include "front/resp/shards/shards_rules.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/multi/front_watch.h"
@@ -91,8 +90,6 @@ static uint32_t group_of(struct connection *connection, const struct slot *slot)
 {
     const struct directory *directory = node_directory(connection->front->node);
     uint32_t group = connection->caller.group;
-    if (!shards_move_keys(directory))
-        return group;
     const struct directory_group *last = directory_find_number(directory, group);
     if (slot->key_slot == KEY_SLOT_DRIVEN)
         return 0;
@@ -103,8 +100,7 @@ static uint32_t group_of(struct connection *connection, const struct slot *slot)
     if (slot->key_slot > 0)
         return directory_slot_owner(directory, slot->key_slot - 1u);
     bool goes_by_keys = command_by_op(slot->op)->kind != COMMAND_FRONT || slot->meaning == MEANING_EXEC;
-    if (goes_by_keys &&
-        (last == NULL ? directory->latest_transfer != 0 : directory_is_shard(last) || front_group_has_keys(last)))
+    if (goes_by_keys && (last == NULL || directory_is_shard(last) || front_group_has_keys(last)))
         group = 0; /* one without keys must not follow the last one into its shard */
     (void)route_group_of_command(directory, span_of(slot->bytes, slot->size), &group);
     return group;
@@ -159,12 +155,12 @@ static void release_pushes(struct connection *connection)
     listener_release(connection);
 }
 
-/* A node that has been cut off may still send requests to a shard that has been merged away. */
+/* A node that has been cut off may still send requests to a group that has been dropped or merged away. */
 static bool met_dropped_shard(const struct connection *connection, const struct answer *answer)
 {
-    static const char dropped[] = "ERR the group was dropped before the command was executed";
+    static const char dropped[] = "TRYAGAIN the group was dropped before the command was executed";
     const struct directory *directory = node_directory(connection->front->node);
-    if (answer->kind != ANSWER_REFUSED || directory->latest_transfer == 0)
+    if (answer->kind != ANSWER_REFUSED)
         return false;
     const struct directory_group *listed = directory_find_number(directory, answer->group);
     return (listed == NULL || directory_is_shard(listed)) && span_equal(answer->bytes, span_string(dropped));

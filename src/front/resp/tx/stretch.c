@@ -13,7 +13,6 @@
 #include "front/resp/core/front_rules.h"
 #include "front/resp/core/front_wrapper.h"
 #include "front/resp/memory/front_growth.h"
-#include "front/resp/shards/sharded.h"
 #include "front/resp/shards/shards_rules.h"
 #include "front/resp/tx/tx.h"
 #include "node/node_shards.h"
@@ -34,8 +33,8 @@ static bool may_grow(const struct connection *connection)
 bool stretch_takes(const struct front_call *call, uint32_t group)
 {
     const struct connection *connection = call->connection;
-    return shards_hide_groups(call->front) && !cluster_speaks_for_itself(connection) &&
-           connection->caller.trials == 0 && connection->listener == NULL && connection->coordinator == NULL &&
+    return front_is_divided(call->front) && !cluster_speaks_for_itself(connection) && connection->caller.trials == 0 &&
+           connection->listener == NULL && connection->coordinator == NULL &&
            (call->front->door.notices_wanted & WANTS_COMMANDS) == 0 && stretch_suits(call->spec) &&
            may_grow(connection) && front_encoded_size(&call->words, 1) <= STRETCH_COMMAND_BYTES_MAX &&
            node_knows_orderer(call->front->node, group);

@@ -47,16 +47,12 @@ bool tx_takes(const struct front_call *call);
 front_control tx_command;
 /* A command was turned away: as after MULTI, an open transaction will not commit. */
 void tx_refused(struct connection *connection);
-/* Whether the call is a script over keys of several groups, alone or under ONCE. */
-bool tx_is_spanning_script(const struct front_call *call);
-/* EXEC, or a script, over keys of several groups; alone or under ONCE. */
-front_control tx_exec, tx_script;
 
 /* drive/drive_memory.c */
 /* Is it a script, alone or wrapped, that needed several shards when this node last ran it? */
 bool tx_script_has_strayed(const struct front_call *call);
 
-/* tx_span.c: in a sharded cluster */
+/* tx_span.c */
 /* Whether the call may need keys of several groups, and is to run as a transaction by itself. */
 bool tx_spans(const struct front_call *call);
 /* The same for an encoded command. */

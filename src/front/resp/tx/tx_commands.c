@@ -44,64 +44,6 @@ static const char *plan_call(struct coordinator *coordinator, const struct front
                                                                               (struct span){0});
 }
 
-/* ---- whole ones ---- */
-
-static enum front_outcome start_whole(struct front_call *call, const char *error, enum job job)
-{
-    if (error == NULL)
-        return coordinator_start(call->connection->coordinator, job);
-    tx_abandon(call->connection);
-    return front_group_error(call, error);
-}
-
-static struct front_call without_once(const struct front_call *call)
-{
-    struct front_call inner = *call;
-    if (call->spec->op == OP_ONCE)
-        (void)front_unwrap(&inner.spec, &inner.words);
-    return inner;
-}
-
-bool tx_is_spanning_script(const struct front_call *call)
-{
-    struct front_call inner = without_once(call);
-    return front_runs_script(inner.spec) && front_crosses(&inner);
-}
-
-/* Returns NULL when memory is lacking. */
-static struct coordinator *begin_whole(const struct front_call *call)
-{
-    struct coordinator *coordinator = coordinator_create(call->connection);
-    return coordinator != NULL && (call->spec->op != OP_ONCE || once_begin(coordinator, call)) ? coordinator : NULL;
-}
-
-enum front_outcome tx_script(struct front_call *call)
-{
-    if (waits_for_answers(call->connection) || listen_order_holds(call->connection, false))
-        return FRONT_STALL;
-    struct coordinator *coordinator = begin_whole(call);
-    struct front_call script = without_once(call);
-    return start_whole(call, coordinator != NULL ? plan_call(coordinator, &script) : no_memory, JOB_SCRIPT);
-}
-
-enum front_outcome tx_exec(struct front_call *call)
-{
-    struct connection *connection = call->connection;
-    struct transaction *transaction = connection->transaction;
-    if (waits_for_answers(connection))
-        return FRONT_STALL;
-    const char *error = no_memory;
-    if (transaction->subscribes)
-        error = "CROSSGROUP a transaction over several groups takes no subscriptions; nothing was executed";
-    else if (begin_whole(call) != NULL)
-        error = plan_commands(connection->coordinator, buffer_span(&transaction->queued),
-                              buffer_span(&transaction->watched));
-    if (error != NULL || transaction->local_count == 0)
-        front_multi_reset(connection);
-    transaction->open = false;
-    return start_whole(call, error, JOB_EXEC);
-}
-
 /* ---- those that stay open ---- */
 
 /* NULL, or why it takes nothing more. */

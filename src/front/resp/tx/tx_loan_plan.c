@@ -3,7 +3,6 @@
 #include "base/compare.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/shards/all_shards.h"
-#include "front/resp/shards/sharded.h"
 #include "front/resp/tx/tx_loans.h"
 
 /* A GUARD is checked apart from its command. */
@@ -64,7 +63,7 @@ static bool may_use_records(const struct coordinator *coordinator)
 bool loans_suit(struct coordinator *coordinator, struct span commands)
 {
     bool has_records = may_use_records(coordinator);
-    if (!has_records && (!shards_hide_groups(coordinator->front) || any_may_use_undeclared_keys(commands)))
+    if (!has_records && (!front_is_divided(coordinator->front) || any_may_use_undeclared_keys(commands)))
         return false;
     for (struct command command; next_command(&commands, &command);) {
         struct command_keys keys = keys_of(&command);

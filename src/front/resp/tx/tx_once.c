@@ -10,23 +10,46 @@
  * without any other group. That matters when only watched keys are elsewhere, since a repetition need not watch them.
  */
 #include "front/resp/core/front_errand.h"
+#include "contract/level.h"
 #include "front/resp/memory/front_memory.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/tx/coordinator.h"
 #include "node/node_shards.h"
+#include "service/directory/directory_keys.h"
 #include "service/kv/once/kv_once.h"
 
-bool once_begin(struct coordinator *coordinator, const struct front_call *call)
+struct home_search {
+    const struct front *front;
+    uint32_t group;
+};
+
+static bool is_of_home(void *context, struct span key)
 {
-    struct once *once = &coordinator->once;
-    once->of_script = !front_same(call_argument(call, 2), "exec");
-    return command_argument(&once->arguments, call_argument(call, 1)) &&
-           command_argument(&once->arguments, call->connection->caller.user->name);
+    const struct home_search *search = context;
+    return front_group_of_key(search->front, key) == search->group;
+}
+
+/* With its first key, the home can keep a new group from taking over what has made it the home. */
+static bool put_fingerprint(struct coordinator *coordinator, struct span fingerprint, struct span commands,
+                            uint32_t home)
+{
+    struct home_search search = {coordinator->front, home};
+    struct buffer named = {.heap = coordinator->front->heap};
+    struct span words[2] = {[1] = fingerprint};
+    bool has_key = false;
+    for (struct command command; !has_key && command_next(&commands, &command);)
+        has_key = command_find_key(&command, is_of_home, &search, &words[0]);
+    if (!has_key || !known_group_has_level(&coordinator->front->access, 0, LEVEL_ONE_KEYSPACE))
+        return command_argument(&coordinator->once.arguments, fingerprint);
+    bool whole = access_compose(&named, OP_ONCE_KNOWS, words, 2) &&
+                 command_argument(&coordinator->once.arguments, buffer_span(&named));
+    buffer_free(&named);
+    return whole;
 }
 
 /* Commands of one group are sent whole, since that group may have taken their fingerprint with a hash key of its own.
  * All shards share the hash key of `default`, and count as one group with it. */
-bool once_identify(struct coordinator *coordinator, struct span commands, bool spans)
+bool once_identify(struct coordinator *coordinator, struct span commands, bool spans, uint32_t home)
 {
     const uint64_t hash_key[2] = {coordinator->once.of_script, 0};
     struct buffer sent = {.heap = coordinator->front->heap};
@@ -40,8 +63,9 @@ bool once_identify(struct coordinator *coordinator, struct span commands, bool s
                 buffer_append(&sent, command.whole.data, command.whole.size);
     if (spans)
         store_u64(fingerprint, once_fingerprint(hash_key, buffer_span(&sent)));
-    whole = whole && command_argument(&coordinator->once.arguments,
-                                      spans ? span_of(fingerprint, sizeof fingerprint) : buffer_span(&sent));
+    whole = whole && (spans ? put_fingerprint(coordinator, span_of(fingerprint, sizeof fingerprint), buffer_span(&sent),
+                                              coordinator->parties[home].group)
+                            : command_argument(&coordinator->once.arguments, buffer_span(&sent)));
     buffer_free(&sent);
     return whole;
 }
@@ -55,8 +79,10 @@ static bool list_known_answers(const struct coordinator *coordinator, struct buf
     struct span answers[FRONT_GROUPS_MAX];
     for (uint32_t i = 0; i < coordinator->party_count; i++)
         answers[i] = buffer_span(&coordinator->parties[i].answers);
-    /* A transfer has brought all keys of the command into one shard since its first attempt. */
-    if (coordinator->once.of_script && awaited > 0 && node_directory(coordinator->front->node)->latest_transfer != 0)
+    /* A transfer or a dropped group has brought all keys of the command into one shard since its first attempt. */
+    if (coordinator->once.of_script && awaited > 0 &&
+        (node_directory(coordinator->front->node)->latest_transfer != 0 ||
+         known_group_has_level(&coordinator->front->access, 0, LEVEL_ONE_KEYSPACE)))
         return reply_append(out, span_string(ONCE_PLACEHOLDER));
     bool whole = coordinator->once.of_script || reply_array(out, coordinator->route_count);
     for (size_t i = 0; whole && awaited < coordinator->route_count && i < coordinator->route_count; i++) {

@@ -10,7 +10,7 @@
 #include "front/resp/tx/outside.h"
 #include "node/capabilities.h"
 #include "node/node_leadership.h"
-#include "node/node_visits.h"
+#include "node/node_shards.h"
 
 static const int64_t DROP_PATIENCE_NS = 1500 * NS_PER_MS; /* for those that end by themselves */
 
@@ -372,45 +372,6 @@ static enum front_outcome refuse_for_silence(struct front_call *call, uint32_t g
     return front_group_error(call, front_error_text(front));
 }
 
-/* This node cannot ask that group, but sees enough of its members for it to work. */
-static bool runs_elsewhere(struct node *node, uint32_t group)
-{
-    struct roster roster;
-    struct node_peer_status peer;
-    uint32_t up_count = 0;
-    if (node_reach_group(node, group) || !node_roster(node, group, &roster))
-        return false;
-    for (uint32_t place = 0; node_peer_status(node, place, &peer); place++)
-        up_count += peer.connected && roster_has(&roster, peer.node, SEAT_MEMBER);
-    return up_count + roster.k >= roster_list(&roster, SEAT_MEMBER, NULL);
-}
-
-/* Without shards a node can ask only the groups that it hosts. Returns the refusal if it misses a partner, or NULL.
- * Two groups that both run end their transactions by themselves, and any node must be able to drop one of them. A group
- * that `was_visited` in vain does not run. */
-static const char *partner_out_of_reach(struct front *front, uint32_t group, bool was_visited)
-{
-    const struct directory *directory = node_directory(front->node);
-    const struct directory_group *dropped = directory_find_number(directory, group);
-    if (dropped == NULL || !front_group_has_keys(dropped))
-        return NULL;
-    bool runs = !was_visited && runs_elsewhere(front->node, group);
-    for (uint32_t i = 0; i < directory->count; i++) {
-        const struct directory_group *other = &directory->groups[i];
-        if (!may_be_partner(front->node, group, other) || node_reach_group(front->node, other->number) ||
-            (runs && runs_elsewhere(front->node, other->number)))
-            continue;
-        buffer_clear(&front->text);
-        front_print(&front->text,
-                    "ERR this node cannot ask the group %s whether a transaction there waits for %s, and one of the "
-                    "two seems to be down; nothing was changed, so ask a member of one that is up, or add FORCE if "
-                    "no node's TX.LIST shows such a transaction",
-                    other->name, dropped->name);
-        return front_error_text(front);
-    }
-    return NULL;
-}
-
 /* For a group that is lost too, or whose member does not know the argument yet, this node's copy has to do. A
  * gateway has none, so it refuses if any group is silent. */
 static enum front_outcome partners_asked(struct front_call *call)
@@ -430,10 +391,6 @@ static enum front_outcome partners_asked(struct front_call *call)
     }
     if (silent != NULL && !is_forced(call))
         return refuse_for_silence(call, silent->group);
-    const char *gap = is_forced(call) ? NULL
-                                      : partner_out_of_reach(call->front, errand->parts[0].group, errand->visits);
-    if (gap != NULL)
-        return front_group_error(call, gap);
     front_control *drop = errand->afterwards;
     errand_free(call->connection);
     return drop(call);
@@ -454,6 +411,61 @@ static enum front_outcome ask_partners(struct front_call *call)
     return errand_ask(call, true, partners_asked);
 }
 
+static enum front_outcome refuse_unclosed(struct front_call *call)
+{
+    return front_group_error(call, "TRYAGAIN the group does not answer this node, and its members may still be serving "
+                                   "its keys; nothing was changed, so wait, ask one of them, or add FORCE if they are "
+                                   "lost for good");
+}
+
+static enum front_outcome dropped(struct front_call *call)
+{
+    const struct errand_part *part = &call->connection->errand->parts[0];
+    if (!part->reached)
+        return front_group_error(call,
+                                 "INDETERMINATE the group has stopped serving, but `default` has not answered; the "
+                                 "group is dropped as soon as it does");
+    connection_answer_new(call->connection, buffer_span(&part->answer));
+    return FRONT_DONE;
+}
+
+/* A group below LEVEL_ONE_KEYSPACE does not know the command. */
+static enum front_outcome keys_given_up(struct front_call *call)
+{
+    struct errand *errand = call->connection->errand;
+    struct errand_part *part = &errand->parts[0];
+    uint8_t number[4];
+    if (!part->reached)
+        return front_group_error(call, "INDETERMINATE the group has not answered, but may have stopped serving; send "
+                                       "this again");
+    if (tx_text_begins(buffer_span(&part->answer), "-TRYAGAIN"))
+        return front_refuse_with(call, buffer_span(&part->answer));
+    store_u32(number, part->group);
+    part->group = 0;
+    buffer_clear(&part->answer);
+    buffer_clear(&errand->command);
+    errand->patience_ns = node_request_timeout_ns(call->front->node);
+    (void)access_compose(&errand->command, OP_GROUP_DROP, (struct span[]){call_argument(call, 1), {number, 4}}, 2);
+    return errand_ask(call, false, dropped);
+}
+
+/* From then on no member serves a key, whether or not it hears of the drop. If this node fails, the group's leader has
+ * it dropped (node/prefix/). */
+static enum front_outcome give_up_keys(struct front_call *call)
+{
+    struct errand *errand = call->connection->errand;
+    buffer_clear(&errand->command);
+    (void)access_compose(&errand->command, OP_PREFIX_CLOSE, NULL, 0);
+    return errand_ask(call, false, keys_given_up);
+}
+
+/* A group that another node has dropped meanwhile has none. */
+static bool has_keys(const struct front *front, uint32_t group)
+{
+    const struct directory_group *listed = directory_find_number(node_directory(front->node), group);
+    return listed != NULL && front_group_has_keys(listed);
+}
+
 /* `next` goes on if the group is closed; NULL: it is dropped then. */
 static enum front_outcome hear_of_closing(struct front_call *call, front_control *next)
 {
@@ -466,9 +478,12 @@ static enum front_outcome hear_of_closing(struct front_call *call, front_control
                                  "ERR the group has transactions that are open or in doubt; see TX.LIST, and drop "
                                  "it when they have ended");
     if (!closed)
-        return check_here(call, part->group, true, ask_partners);
+        return check_here(call, part->group, true,
+                          has_keys(call->front, part->group) && !is_forced(call) ? refuse_unclosed : ask_partners);
     if (next != NULL)
         return next(call);
+    if (has_keys(call->front, part->group))
+        return give_up_keys(call);
     errand_free(call->connection);
     return drop(call);
 }
@@ -550,13 +565,9 @@ static bool may_be_asked(const struct front *front, uint32_t group)
 
 enum front_outcome tx_before_drop(struct front_call *call, uint32_t group, front_control *drop)
 {
-    bool has_keys = front_group_has_keys(directory_find_number(node_directory(call->front->node), group));
     bool asks = may_be_asked(call->front, group);
-    bool is_elsewhere = has_keys && !node_hosts(call->front->node, group);
-    /* Waiting for a group that is known to be down would take a whole request timeout. */
-    bool visits = !asks && is_elsewhere && runs_elsewhere(call->front->node, group) &&
-                  node_visit_group(call->front->node, group);
-    if (!asks && !is_elsewhere)
+    bool must_close = has_keys(call->front, group) && node_calls_hindered(call->front->node, group, group) == NULL;
+    if (!asks && !must_close)
         return check_here(call, group, false, drop);
     if (!errand_begin(call->connection, &group, 1))
         return FRONT_STALL;
@@ -564,10 +575,7 @@ enum front_outcome tx_before_drop(struct front_call *call, uint32_t group, front
     errand->afterwards = drop;
     errand->patience_ns = DROP_PATIENCE_NS;
     errand->gives_up = true; /* a group that is lost for good must be able to go */
-    errand->visits = visits;
-    if (visits) /* such a node has never looked for tokens, and programs rely on that */
-        return ask_to_close(call, drop_closed);
     if (!asks) /* a node that is no member cannot tell whether the group is lost */
-        return check_here(call, group, true, ask_partners);
-    return ask_to_close(call, has_keys && !is_forced(call) ? closed_for_search : drop_closed);
+        return check_here(call, group, true, is_forced(call) ? ask_partners : refuse_unclosed);
+    return ask_to_close(call, must_close && !is_forced(call) ? closed_for_search : drop_closed);
 }

@@ -75,7 +75,7 @@ static enum front_outcome span_groups(struct front_call *call)
 {
     if (call->connection->gathers)
         return front_stall(call->connection, &for_answers);
-    return tx_spans(call) ? tx_span_call(call) : tx_is_spanning_script(call) ? tx_script(call) : FRONT_PASSED;
+    return tx_spans(call) ? tx_span_call(call) : FRONT_PASSED;
 }
 
 static enum front_outcome look_beyond_group(struct front_call *call)

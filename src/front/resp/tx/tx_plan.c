@@ -16,7 +16,6 @@
  * With shards the home is the shard of the first key, since that has the record wherever that key has moved. */
 #include "base/array.h"
 #include "front/resp/core/front_text.h"
-#include "front/resp/shards/sharded.h"
 #include "front/resp/tx/tx_loans.h"
 #include "service/directory/directory_keys.h"
 #include "service/directory/directory_transfers.h"
@@ -57,9 +56,6 @@ static const char *unfit(struct coordinator *coordinator, uint32_t group)
     else if (why != NULL)
         front_print(&front->text, "CROSSGROUP with group '%s' the transaction would have %s; nothing was executed",
                     name, why);
-    else if (coordinator->party_count == shards_tx_groups_max(coordinator->front))
-        front_print(&front->text, "CROSSGROUP a transaction has at most %d groups; nothing was executed",
-                    TX_GROUPS_MAX);
     return front->text.size > 0 ? front_error_text(front) : NULL;
 }
 
@@ -146,11 +142,12 @@ static uint32_t group_of(const struct front *front, struct command command)
     return command_keys_next(&keys, &key) ? front_group_of_key(front, key) : 0;
 }
 
-/* The keys that an earlier attempt has found a host to need. */
+/* The keys that an earlier attempt has found a host to need. A group with a prefix cannot tell which keys of a pattern
+ * are its own, so then `default` is the host. */
 static const char *involve_wanted(struct coordinator *coordinator)
 {
     struct span rest = buffer_span(&coordinator->lessons.wanted);
-    const char *error = NULL;
+    const char *error = coordinator->lessons.has_patterns ? plan_involve(coordinator, 0) : NULL;
     for (struct tx_parcelled item; error == NULL && tx_parcel_next(&rest, &item);)
         error = plan_involve(coordinator, front_group_of_key(coordinator->front, item.key));
     return error;
@@ -176,7 +173,7 @@ enum join plan_join_of(const struct coordinator *coordinator, const struct comma
     bool may_cut = command->op == OP_XREADGROUP
                        ? command->whole.data == coordinator->whole.data
                        : !coordinator_has_token(coordinator) || coordinator->lessons.drive.drives;
-    return shards_hide_groups(coordinator->front) && may_cut ? cut_join_of(command) : JOIN_NOT;
+    return front_is_divided(coordinator->front) && may_cut ? cut_join_of(command) : JOIN_NOT;
 }
 
 struct survey {
@@ -187,6 +184,7 @@ struct survey {
 static const char *survey(struct coordinator *coordinator, struct span commands, struct span watched,
                           struct survey *out)
 {
+    const struct directory *directory = node_directory(coordinator->front->node);
     const char *error = NULL;
     struct span key;
     for (struct command command; error == NULL && next_of_service(&commands, &command);) {
@@ -195,7 +193,13 @@ static const char *survey(struct coordinator *coordinator, struct span commands,
         bool is_cut = plan_join_of(coordinator, &command) != JOIN_NOT;
         out->wraps |= command_wraps(command.op);
         out->has_keyless |= !has_keys(command);
-        out->travels |= coordinator->whole.size > 0 && span_has_patterns(command);
+        if (span_has_patterns(directory, command)) {
+            if (coordinator->whole.size == 0 && first != 0 && directory_shard_of(directory, first) == NULL)
+                return "CROSSGROUP after TX.BEGIN, a pattern of SORT must stay within the group of its key; nothing "
+                       "was executed";
+            out->travels |= coordinator->whole.size > 0;
+            coordinator->lessons.has_patterns = coordinator->whole.size > 0 && directory->prefix_count > 0;
+        }
         for (error = plan_involve(coordinator, first); error == NULL && command_keys_next(&keys, &key);) {
             uint32_t group = front_group_of_key(coordinator->front, key);
             out->travels |= group != first && !is_cut;
@@ -203,6 +207,7 @@ static const char *survey(struct coordinator *coordinator, struct span commands,
         }
     }
     out->command_parties = coordinator->party_count;
+    out->has_keyless |= coordinator->lessons.has_patterns;
     if (error == NULL)
         error = involve_wanted(coordinator);
     for (uint64_t version; error == NULL && kv_watched_next(&watched, &version, &key);)
@@ -360,7 +365,7 @@ static uint32_t home_of_token(struct coordinator *coordinator, struct span comma
     return home;
 }
 
-/* Only a whole transaction of a sharded cluster can be repeated with another host. */
+/* Only a whole transaction can be repeated with another host. */
 static bool may_have_keeper(const struct coordinator *coordinator, const struct survey *found)
 {
     return coordinator->whole.size > 0 && coordinator->stages.kind == STAGE_NONE && !found->has_keyless;
@@ -443,7 +448,7 @@ const char *plan_commands(struct coordinator *coordinator, struct span commands,
     if ((lends && !loans_create(coordinator, commands)) ||
         !deal(coordinator, commands, watched, found.travels && !lends ? &coordinator->parties[host] : NULL) ||
         (coordinator_has_token(coordinator) &&
-         !once_identify(coordinator, commands, commands_span(coordinator, &found))))
+         !once_identify(coordinator, commands, commands_span(coordinator, &found), home)))
         return no_memory;
     error = plan_moves(coordinator, &found, whole, host, home);
     if (coordinator->id.node == 0)
@@ -473,7 +478,8 @@ const char *plan_stage(struct coordinator *coordinator, struct span commands, st
         (locks && !loans_lock(coordinator, later)) ||
         !deal(coordinator, commands, watched, found.travels && !lends ? &coordinator->parties[last] : NULL) ||
         (first && has_token &&
-         !once_identify(coordinator, buffer_span(&coordinator->stages.commands), commands_span(coordinator, &found))))
+         !once_identify(coordinator, buffer_span(&coordinator->stages.commands), commands_span(coordinator, &found),
+                        coordinator->home)))
         return no_memory;
     return plan_moves(coordinator, &found, commits, last, commits ? coordinator->home : last);
 }

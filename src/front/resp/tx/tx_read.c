@@ -24,13 +24,8 @@ enum { FAILURES_MAX = 2 };
 bool read_suits(const struct coordinator *coordinator, const struct command *command)
 {
     struct front *front = coordinator->front;
-    if ((command->op != OP_MGET && command->op != OP_EXISTS) || coordinator_has_token(coordinator) ||
-        (front->door.notices_wanted & WANTS_COMMANDS) != 0 || !node_can(front->node)->see_progress)
-        return false;
-    for (uint32_t i = 0; i < coordinator->party_count; i++)
-        if (!plan_is_shard(coordinator, i))
-            return false;
-    return true;
+    return (command->op == OP_MGET || command->op == OP_EXISTS) && !coordinator_has_token(coordinator) &&
+           (front->door.notices_wanted & WANTS_COMMANDS) == 0 && node_can(front->node)->see_progress;
 }
 
 /* ---- answers ---- */

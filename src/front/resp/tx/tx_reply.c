@@ -1,7 +1,6 @@
 /* The end of a job: what its client is answered (coordinator.h). */
 #include "front/resp/block/block_state.h"
 #include "front/resp/core/front_text.h"
-#include "front/resp/shards/sharded.h"
 #include "front/resp/tx/coordinator.h"
 
 /* Frees `value`. The connection may be gone afterwards. */
@@ -30,14 +29,13 @@ static void end_job(struct coordinator *coordinator, struct buffer *value)
     buffer_free(value);
 }
 
-/* A client of a sharded cluster has not asked for a transaction over several groups, unless it said TX.BEGIN. So it
+/* A client has not asked for a transaction over several groups, unless it said TX.BEGIN. So it
  * gets the error word that Redis' clients know for a command that has had no effect. */
 static void hide_abort(const struct coordinator *coordinator, struct buffer *value)
 {
     static const char word[] = "-ABORTED";
     size_t size = sizeof word - 1;
-    if (coordinator->depth > 0 || !shards_hide_groups(coordinator->front) || value->size < size ||
-        memcmp(value->data, word, size) != 0)
+    if (coordinator->depth > 0 || value->size < size || memcmp(value->data, word, size) != 0)
         return;
     struct buffer renamed = {.heap = value->heap};
     front_print(&renamed, "-TRYAGAIN%.*s", (int)(value->size - size), (const char *)value->data + size);

@@ -1,7 +1,7 @@
-/* In a sharded cluster, a command, script or MULTI with keys of several groups is a transaction by itself.
+/* A command, script or MULTI with keys of several groups is a transaction by itself.
  *
- * The transaction is planned from the encoded command, and keeps a copy of it. If a split aborts the transaction, the
- * coordinator plans the copy again as a new one, and the client notices nothing. */
+ * The transaction is planned from the encoded command, and keeps a copy of it. If a key gets another owner meanwhile,
+ * the coordinator plans the copy again as a new one, and the client notices nothing. */
 #include "front/resp/core/front_errand.h"
 #include "front/resp/tx/span_wait.h"
 #include "front/resp/groups/front_group.h"
@@ -9,9 +9,9 @@
 #include "front/resp/core/front_wrapper.h"
 #include "front/resp/shards/shard_usage.h"
 #include "front/resp/listen/listen_unnoticed.h"
-#include "front/resp/shards/sharded.h"
 #include "front/resp/tx/coordinator.h"
 #include "node/capabilities.h"
+#include "service/directory/directory_keys.h"
 
 static const char no_memory[] = "OOM no memory left to hold the request";
 
@@ -86,52 +86,46 @@ const char *tx_span_driven(struct connection *connection, uint32_t sequence, str
     return span_begin(connection, sequence, command, &lessons);
 }
 
-/* The keys that a pattern makes have one slot if it has a hash tag before its star. */
-static bool stays_in_slot(struct span pattern, uint32_t slot)
+/* Do all keys that begin so have the group of that key? With shards, a hash tag must give them its slot. */
+static bool stays_with(const struct directory *directory, struct span head, struct span key)
 {
-    const uint8_t *star = pattern.size > 0 ? memchr(pattern.data, '*', pattern.size) : NULL;
-    if (star == NULL)
-        return true;
-    struct span head = span_of(pattern.data, (size_t)(star - pattern.data));
-    const uint8_t *open = memchr(head.data, '{', head.size);
-    const uint8_t *close = open != NULL ? memchr(open, '}', (size_t)(star - open)) : NULL;
-    return close != NULL && close > open + 1 && slot_of_key(head) == slot;
+    const struct directory_group *owner = directory_owner(directory, key);
+    return directory_owner(directory, head) == owner && directory_newest_prefix(directory, head) == 0 &&
+           (owner != NULL || !directory_is_sharded(directory) ||
+            (key_has_tag(head) && slot_of_key(head) == slot_of_key(key)));
 }
 
-bool span_has_patterns(struct command command)
+bool span_has_patterns(const struct directory *directory, struct command command)
 {
-    struct span key, word;
-    while (command_unwrap(&command, &command))
-        ;
-    if ((command.op != OP_SORT && command.op != OP_SORT_RO) || !argument_next(&command.arguments, &key))
-        return false;
-    while (argument_next(&command.arguments, &word))
-        if ((front_same(word, "by") || front_same(word, "get")) && argument_next(&command.arguments, &word) &&
-            !stays_in_slot(word, slot_of_key(key)))
+    command = command_innermost(command);
+    struct span rest = command_patterns(&command), key = {0};
+    (void)argument_next(&command.arguments, &key);
+    for (struct span head; command_pattern_next(&rest, &head);)
+        if (!stays_with(directory, head, key))
             return true;
     return false;
 }
 
-static bool needs_undeclared_keys(const struct command *command)
+static bool needs_undeclared_keys(const struct directory *directory, const struct command *command)
 {
-    return tx_is_for_all_groups(command->op) || span_has_patterns(*command);
+    return tx_is_for_all_groups(command->op) || span_has_patterns(directory, *command);
 }
 
 bool tx_command_spans(const struct directory *directory, struct span encoded)
 {
     struct command command;
-    if (!shards_move_keys(directory) || !command_open(encoded, &command))
+    if (!directory_is_divided(directory) || !command_open(encoded, &command))
         return false;
     if (!route_group_of_command(directory, encoded, &(uint32_t){0}))
         return true;
     if (command.op == OP_ONCE)
         (void)command_unwrap(&command, &command);
     if (command.op != OP_EXEC)
-        return needs_undeclared_keys(&command);
+        return needs_undeclared_keys(directory, &command);
     struct span rest = command.arguments, bytes;
     (void)argument_next(&rest, &bytes); /* what is watched */
     while (argument_next(&rest, &bytes) && command_open(bytes, &command))
-        if (needs_undeclared_keys(&command))
+        if (needs_undeclared_keys(directory, &command))
             return true;
     return false;
 }
@@ -139,7 +133,7 @@ bool tx_command_spans(const struct directory *directory, struct span encoded)
 bool tx_spans(const struct front_call *call)
 {
     const struct directory *directory = node_directory(call->front->node);
-    if (!shards_hide_groups(call->front))
+    if (!front_is_divided(call->front))
         return false;
     struct key_owner owner = front_owner(directory, call->spec, &call->words);
     uint16_t op = front_innermost(call).spec->op;

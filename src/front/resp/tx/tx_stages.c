@@ -1,4 +1,4 @@
-/* A MULTI or a command that a sharded cluster runs in several *stages*, each with moves of its own. The first stage
+/* A MULTI or a command that runs in several *stages*, each with moves of its own. The first stage
  * takes all groups in their order, and the last one commits.
  *
  * Commands over a whole database, and changes to scripts, functions and settings, hold every shard exclusively

@@ -6,7 +6,8 @@
 static bool covers(const struct coordinator *coordinator, uint32_t party, uint16_t op)
 {
     return coordinator->parties[party].held &&
-           (plan_is_shard(coordinator, party) || front_covers_prefix_groups(coordinator->front, op));
+           (plan_is_shard(coordinator, party) || coordinator->parties[party].group == 0 ||
+            front_covers_prefix_groups(coordinator->front, op));
 }
 
 static const char *hold(struct coordinator *coordinator, uint32_t group, uint32_t end_slot)
@@ -29,13 +30,20 @@ static const char *hold_ranges(struct coordinator *coordinator, const struct dir
     return error;
 }
 
+/* Each group checks that this node knows every transfer and every prefix that has taken keys from it. */
+static const char *hold_knowing(struct coordinator *coordinator, uint32_t group, uint32_t latest, struct span prefix)
+{
+    uint32_t newest = directory_newest_prefix(node_directory(coordinator->front->node), prefix);
+    return hold(coordinator, group, tx_transfers_known(newest > latest ? newest : latest));
+}
+
 static const char *hold_listed_shards(struct coordinator *coordinator, const struct directory *directory)
 {
     const char *error = NULL;
     for (uint32_t i = 0; error == NULL && i <= directory->count; i++) {
         uint32_t group = i > 0 ? directory->groups[i - 1].number : 0;
         if (directory_may_own_slots(directory, group))
-            error = hold(coordinator, group, tx_transfers_known(directory_shard_of(directory, group)->transfer));
+            error = hold_knowing(coordinator, group, directory_shard_of(directory, group)->transfer, (struct span){0});
     }
     return error;
 }
@@ -43,16 +51,18 @@ static const char *hold_listed_shards(struct coordinator *coordinator, const str
 const char *whole_hold_groups(struct coordinator *coordinator, uint16_t op)
 {
     const struct directory *directory = node_directory(coordinator->front->node);
-    bool has_transfers = directory->latest_transfer != 0;
-    const char *error = tx_is_over_database(op)
-                            ? NULL
-                            : hold(coordinator, 0, has_transfers ? tx_transfers_known(directory->first.transfer) : 0);
+    bool has_only_copies = directory_is_sharded(directory) && directory->latest_transfer == 0;
+    const char *error = tx_is_over_database(op) ? NULL
+                        : has_only_copies       ? hold(coordinator, 0, 0)
+                                          : hold_knowing(coordinator, 0, directory->first.transfer, (struct span){0});
     if (error == NULL && !coordinator->stages.holds_shards)
-        error = has_transfers ? hold_listed_shards(coordinator, directory) : hold_ranges(coordinator, directory);
+        error = has_only_copies ? hold_ranges(coordinator, directory) : hold_listed_shards(coordinator, directory);
     coordinator->stages.holds_shards = true;
-    for (uint32_t i = 0; error == NULL && i < directory->count; i++)
-        if (front_group_has_keys(&directory->groups[i]) && front_covers_prefix_groups(coordinator->front, op))
-            error = hold(coordinator, directory->groups[i].number, SLOT_COUNT);
+    for (uint32_t i = 0; error == NULL && i < directory->count; i++) {
+        const struct directory_group *group = &directory->groups[i];
+        if (front_group_has_keys(group) && front_covers_prefix_groups(coordinator->front, op))
+            error = hold_knowing(coordinator, group->number, group->number, directory_prefix_of(group));
+    }
     return error;
 }
 

@@ -8,8 +8,9 @@
  *
  * From LEVEL_TRANSFERS on, a record names the key by which its command was routed, so that it can move with that key.
  * Its encoding is then ONCE_ROUTED, and the key of its first item goes on with the beginning of that key (nothing if it
- * has a hash tag), its u16 slot, and the u8 size of that beginning. If a record moves to a shard that has another of
- * the same token, it is stored under a name with its fingerprint.
+ * has a hash tag), its u16 slot, and the u8 size of that beginning. From LEVEL_ONE_KEYSPACE on, a key with a hash tag
+ * has its beginning too, and ROUTE_HAS_TAG beside its slot. If a record moves to a shard that has another of the same
+ * token, it is stored under a name with its fingerprint.
  *
  * The record of a transaction over groups ends in an item without a value, whose key lists the other groups (u32 each).
  *
@@ -29,6 +30,7 @@
 #include "service/kv/kv_rules.h"
 #include "service/kv/call/kv_value.h"
 #include "service/kv/once/kv_once_move.h"
+#include "service/kv/shard/kv_shard.h"
 #include "service/kv/shard/kv_shard_rules.h"
 #include "service/kv/transfer/transfer.h"
 #include "service/kv/tx/tx_internal.h"
@@ -38,6 +40,7 @@ enum {
     PREFIX_SIZE = sizeof ONCE_RECORD_PREFIX - 1,
     FINGERPRINT_SIZE = 8,
     ROUTE_TAIL_SIZE = 3,
+    ROUTE_HAS_TAG = 1 << 15,
     PIECE_SIZE = 64 << 10, /* of a reply, so that a checkpoint writes a large one in pieces */
 };
 
@@ -269,18 +272,19 @@ static bool find_first_key_of(struct command command, struct span *out)
 static bool find_first_key(struct span commands, struct span *out)
 {
     for (struct command command; command_next(&commands, &command);)
-        if (find_first_key_of(command, out))
+        if (command.op == OP_ONCE_KNOWS ? argument_next(&command.arguments, out) : find_first_key_of(command, out))
             return true;
     return false;
 }
 
-static void add_route(struct items *row, struct span key)
+static void add_route(struct items *row, struct span key, bool keeps_tagged)
 {
     struct item first = items_at(row, 0);
-    struct key_prefix begin = key_prefix_of(key_has_tag(key) ? (struct span){0} : key);
+    bool has_tag = key_has_tag(key);
+    struct key_prefix begin = key_prefix_of(has_tag && !keeps_tagged ? (struct span){0} : key);
     struct buffer bytes = {.heap = row->pool->heap};
     uint8_t tail[ROUTE_TAIL_SIZE] = {[2] = begin.size};
-    store_u16(tail, (uint16_t)slot_of_key(key));
+    store_u16(tail, (uint16_t)(slot_of_key(key) | (has_tag && keeps_tagged ? ROUTE_HAS_TAG : 0)));
     size_t head_size = first.key.size + begin.size + sizeof tail;
     invariant(buffer_append(&bytes, first.key.data, first.key.size) && buffer_append(&bytes, begin.bytes, begin.size) &&
                   buffer_append(&bytes, tail, sizeof tail) && buffer_append(&bytes, first.value.data, first.value.size),
@@ -291,14 +295,15 @@ static void add_route(struct items *row, struct span key)
     buffer_free(&bytes);
 }
 
-/* Only `default` and the shards have a directory, and only their keys can move. */
+/* Below LEVEL_ONE_KEYSPACE only `default` and the shards note the key. */
 static void record_store(struct kv *kv, struct record *record, struct items row, struct span commands)
 {
     struct span key;
-    bool is_routed = (kv->level == 0 || kv->level >= LEVEL_TRANSFERS) && kv->directory != NULL &&
-                     find_first_key(commands, &key) && kv_shard_has(&kv->shard, key, slot_of_key(key));
+    bool is_routed = (kv->level == 0 || kv->level >= LEVEL_TRANSFERS) &&
+                     (kv->directory != NULL || kv_has_one_keyspace(kv)) && find_first_key(commands, &key) &&
+                     kv_shard_has(&kv->shard, key, slot_of_key(key));
     if (is_routed)
-        add_route(&row, key);
+        add_route(&row, key, kv_has_one_keyspace(kv));
     kv_store_give_row(kv, &record->spot, row, TYPE_LIST, is_routed ? ONCE_ROUTED : ENCODING_PACKED,
                       kv->now_ms + ONCE_KEPT_MS);
     transfer_note_change(kv, &record->spot); /* the store has told it before the record had its row */
@@ -430,7 +435,11 @@ static uint64_t fingerprint_of_identity(const struct kv *kv, struct span identit
     struct command command;
     if (identity.size == FINGERPRINT_SIZE)
         return load_u64(identity.data);
-    if (kv->shard.has_range && command_next(&rest, &command) && command.op == OP_ONCE && command_next(&rest, &command))
+    if (!command_next(&rest, &command))
+        command.op = 0;
+    if (command.op == OP_ONCE_KNOWS && command.arguments.size >= FINGERPRINT_SIZE)
+        return load_u64(command.arguments.data + command.arguments.size - FINGERPRINT_SIZE);
+    if ((kv->shard.has_range || kv_has_one_keyspace(kv)) && command.op == OP_ONCE && command_next(&rest, &command))
         return shares ? shared_fingerprint(command) : fingerprint_of(kv->spec->hash_key, 0, command);
     return once_fingerprint(shares ? (const uint64_t[2]){0, 0} : kv->spec->hash_key, identity);
 }
@@ -439,7 +448,8 @@ static uint64_t fingerprint_of_identity(const struct kv *kv, struct span identit
 static bool first_key_has_moved(const struct kv *kv, struct span identity)
 {
     struct span key;
-    return kv->shard.has_range && find_first_key(identity, &key) && !kv_shard_owns(&kv->shard, key);
+    return kv_shard_checks_keys(kv) && identity.size != FINGERPRINT_SIZE && find_first_key(identity, &key) &&
+           (!kv_shard_owns(&kv->shard, key) || (kv_has_one_keyspace(kv) && kv_key_is_claimed(kv, key)));
 }
 
 void kv_tx_once(struct kv_call *call)
@@ -584,16 +594,43 @@ static struct span token_in(struct span name)
                                  : (struct span){0};
 }
 
-bool once_record_route(struct kv *kv, const struct entry *entry, uint32_t *slot, struct span *key)
+/* Returns the slot with its flag, or SLOT_COUNT if the record names no key. */
+static uint32_t route_of(struct kv *kv, const struct entry *entry, struct span *beginning)
 {
     struct items row = entry_items(kv, entry);
-    if (token_in(entry_key(entry)).size == 0 || row.root == NULL)
-        return false;
     struct span head = items_at(&row, 0).key;
     size_t size = route_size(head, (enum kv_encoding)entry->encoding);
-    *slot = size > 0 ? load_u16(head.data + head.size - ROUTE_TAIL_SIZE) % SLOT_COUNT : SLOT_COUNT;
-    *key = size > 0 ? span_of(head.data + head.size - size, size - ROUTE_TAIL_SIZE) : (struct span){0};
+    *beginning = size > 0 ? span_of(head.data + head.size - size, size - ROUTE_TAIL_SIZE) : (struct span){0};
+    return size > 0 ? load_u16(head.data + head.size - ROUTE_TAIL_SIZE) & (ROUTE_HAS_TAG | (SLOT_COUNT - 1u))
+                    : SLOT_COUNT;
+}
+
+static bool is_record(struct kv *kv, const struct entry *entry)
+{
+    return token_in(entry_key(entry)).size > 0 && entry_items_view(kv, entry).root != NULL;
+}
+
+bool once_record_route(struct kv *kv, const struct entry *entry, uint32_t *slot, struct span *key)
+{
+    if (!is_record(kv, entry))
+        return false;
+    *slot = route_of(kv, entry, key);
+    key->size = (*slot & ROUTE_HAS_TAG) != 0 ? 0 : key->size;
+    *slot &= ~(uint32_t)ROUTE_HAS_TAG;
     return true;
+}
+
+bool once_has_prefix(struct kv *kv, struct span prefix)
+{
+    const struct table *table = kv->databases[KV_OWN]->table;
+    struct table_cursor cursor;
+    struct span beginning;
+    kv_table_seek(table, 0, &cursor);
+    for (const struct entry *entry; (entry = kv_table_next(table, &cursor)) != NULL;)
+        if (is_record(kv, entry) && entry_deadline_ms(entry) > kv->now_ms &&
+            route_of(kv, entry, &beginning) != SLOT_COUNT && key_begins_with(beginning, prefix))
+            return true;
+    return false;
 }
 
 struct span once_record_place(struct kv *kv, struct span name, const struct items *row, enum kv_encoding encoding,

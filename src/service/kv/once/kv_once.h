@@ -11,6 +11,8 @@
  *                   Otherwise it is the step's answer, or null if the step is empty, which only looks for the record.
  *                   The identity is either the transaction's commands or the 8 bytes of their once_fingerprint.
  *                   From LEVEL_SHARDS on, a command that is no MULTI stands behind an ONCE without arguments.
+ *                   Once the cluster has LEVEL_ONE_KEYSPACE, an ONCE_KNOWS with two arguments may stand for the
+ *                   commands: their first key that this group owns, and their fingerprint.
  *                   A new record holds the known answers followed by those of the step's commands. If the known
  *                   answers are empty, they were too large to send, and the record says so.
  *     ONCE_ACK_FOR  u32 group, user, tokens. Like ONCE.ACK, for transactions in which that other group took part.

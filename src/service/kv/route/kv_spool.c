@@ -8,6 +8,7 @@
 #include "service/kv/limits/kv_meter.h"
 #include "service/kv/store/kv_row.h"
 #include "service/kv/route/kv_route.h"
+#include "service/topic/kv_topics.h"
 
 enum {
     KEY_SIZE_MAX = 2 + ROUTE_WORD_SIZE_MAX + 8,
@@ -121,10 +122,14 @@ void kv_spool_publish(struct kv *kv, enum topic_kind kind, struct span channel, 
 
 _Static_assert(SPOOL_BORDERS_SIZE_MAX == ROUTES_MAX * BORDER_HEAD_SIZE, "each route may have a border");
 
-size_t kv_spool_borders(const struct kv *kv, uint8_t out[SPOOL_BORDERS_SIZE_MAX])
+size_t kv_spool_borders(struct kv *kv, uint8_t out[SPOOL_BORDERS_SIZE_MAX])
 {
     struct route route;
     size_t size = 0;
+    if (kv == NULL || kv_topic_count(kv) > 0) {
+        memset(out, 0, BORDER_HEAD_SIZE);
+        return BORDER_HEAD_SIZE;
+    }
     for (uint64_t rank = 0; kv_routes_version(kv) != 0 && rank < ROUTES_MAX && kv_route_at(kv, rank, &route); rank++) {
         if (route.source.kind != ROUTE_CHANNEL)
             continue;
@@ -142,7 +147,7 @@ bool kv_spool_is_needed(const struct kv *kv, struct span borders, const struct c
         return false;
     uint32_t crc = crc32c(0, channel.data, channel.size);
     for (size_t at = 0; at + BORDER_HEAD_SIZE <= borders.size; at += BORDER_HEAD_SIZE + borders.data[at + 4])
-        if (borders.data[at + 4] == 0 && load_u32(borders.data + at) == crc)
+        if (borders.data[at + 4] == 0 && (load_u32(borders.data + at) == crc || load_u32(borders.data + at) == 0))
             return true;
     return false;
 }

@@ -23,11 +23,12 @@ bool kv_spool_admits(struct kv_call *call, struct span channel, struct span mess
  * only makes the notice, and is called again at the commit. The notice of a spooled message has a third argument. */
 void kv_spool_publish(struct kv *kv, enum topic_kind kind, struct span channel, struct span message);
 
-/* Only `default` has the routes, so a script that publishes to a route's channel must not stay in another shard. A
- * front names those channels among the script's borders (directory_borders.h), each as a border that has no prefix and
- * the channel's CRC for its group. This appends them, and returns how many bytes that are. `kv` may be NULL. */
+/* Only `default` has the routes and the topics, so a script that publishes to one must not stay in another group. A
+ * front names the routes' channels among the script's borders (directory_borders.h), each as a border that has no
+ * prefix and the channel's CRC for its group. A 0 there stands for all channels, if there are topics or if `kv` is
+ * NULL. This appends them, and returns how many bytes that are. */
 enum { SPOOL_BORDERS_SIZE_MAX = 64 * 5 };
-size_t kv_spool_borders(const struct kv *kv, uint8_t out[SPOOL_BORDERS_SIZE_MAX]);
+size_t kv_spool_borders(struct kv *kv, uint8_t out[SPOOL_BORDERS_SIZE_MAX]);
 /* Is that a PUBLISH which may be for one of them? */
 bool kv_spool_is_needed(const struct kv *kv, struct span borders, const struct command *command);
 

@@ -45,7 +45,7 @@ void kv_fcall(struct kv_call *call)
     struct span function;
     if (!script_row_get(call->kv, FUNCTIONS, script_lower(script.name, lower), &function) ||
         !script_row_get(call->kv, LIBRARIES, behind(function, 1), &script.job.source)) {
-        kv_call_error(call, "ERR Function not found");
+        script_answer_missing(call, "ERR Function not found");
         return;
     }
     script.flags = (unsigned)item_key_number(function, 0, 1);

@@ -104,7 +104,7 @@ void kv_evalsha(struct kv_call *call)
     if (script.name.size == SCRIPT_SHA_SIZE && !script_begin_eval(&script))
         return;
     if (!script_source_find(call->kv, script.name, &script.job.source))
-        kv_call_error(call, NO_SCRIPT);
+        script_answer_missing(call, NO_SCRIPT);
     else if (read_flags(&script))
         script_run(&script);
 }

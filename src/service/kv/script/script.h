@@ -42,6 +42,7 @@ struct script {
     bool joins;     /* it is part of a transaction, which is undone with it */
     bool is_driven; /* it runs at a front (script_driven.h) */
     bool began, wrote;
+    bool ignores_result;                  /* of the function that it calls now */
     bool has_key;                         /* it has named one of its own shard */
     bool follows;                         /* it was ended to run in the shard of its first key, */
     uint32_t followed_slot;               /* which has this slot */
@@ -90,6 +91,9 @@ static inline int64_t script_integer(double number)
 
 /* Takes the number of keys; `error` is the answer to what is no number. */
 bool script_count_keys(struct script *script, const char *error);
+/* Answers with that error, because the script or function is not stored. A new group defers the command instead, until
+ * it has inherited those of `default`. */
+void script_answer_missing(struct kv_call *call, const char *error);
 /* Does the job, under the budgets of the settings. */
 bool script_work(struct script *script);
 /* What that does before the job, and after it. */

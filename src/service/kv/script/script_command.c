@@ -1,11 +1,13 @@
 /* redis.call: a command from inside a script. It is laid out in the scratch buffer; its answer stands for a moment
  * where the script's will. No budget ends a script while the command runs. */
 #include "base/crc32c.h"
+#include "service/directory/directory_keys.h"
 #include "service/kv/call/kv_answer.h"
 #include "service/kv/limits/kv_meter.h"
 #include "service/kv/kv_rules.h"
 #include "service/kv/route/kv_spool.h"
 #include "service/kv/script/script.h"
+#include "service/kv/shard/kv_shard.h"
 #include "service/kv/tx/tx.h"
 #include "service/kv/tx/tx_driven.h"
 
@@ -146,14 +148,12 @@ static const char *check_rights(const struct script *script, const struct comman
     return limited && (spec->flags & CMD_DENYOOM) != 0 ? KV_ERROR_MEMORY : NULL;
 }
 
-/* Where the state has the directory that counts: the node that took the command may not have heard of a new group. */
-static uint32_t owner_of(const struct script *script, struct span key)
+/* The state's own claims count first: the node that took the command may not have heard of a new group. */
+static bool is_of_group(const struct script *script, struct span key)
 {
-    const struct directory *directory = script->call->kv->directory;
-    if (directory == NULL)
-        return directory_borders_owner(script->borders, key);
-    const struct directory_group *owner = directory_owner(directory, key);
-    return owner != NULL ? owner->number : script->call->kv->shard.group;
+    const struct kv *kv = script->call->kv;
+    return !kv_key_is_claimed(kv, key) &&
+           (kv->directory != NULL || directory_borders_owner(script->borders, key) == kv->shard.group);
 }
 
 /* The author cannot know where a split will fall, so the script is undone whole. One that declares no keys has no shard
@@ -161,24 +161,43 @@ static uint32_t owner_of(const struct script *script, struct span key)
 static void stop_straying(struct script *script, struct span key)
 {
     const struct kv_call *call = script->call;
-    script->follows = script->key_count == 0 && !script->has_key && !call->nested &&
-                      owner_of(script, key) == call->kv->shard.group;
+    script->follows = call->kv->shard.has_range && script->key_count == 0 && !script->has_key && !call->nested &&
+                      is_of_group(script, key);
     script->followed_slot = slot_of_key(key);
     script->followed_beginning = key_prefix_of(key_has_tag(key) ? (struct span){0} : key);
     script_stop(SCRIPT_STRAYED);
 }
 
+/* Only `default` knows who hears a message. A script that does not look at their number may publish elsewhere, unless a
+ * topic or a route may need the message. */
+static bool publishes_in_default(const struct script *script, const struct command *command)
+{
+    const struct kv *kv = script->call->kv;
+    bool counts = (command->op == OP_PUBLISH || command->op == OP_SPUBLISH) && !script->ignores_result;
+    return (counts && kv->shard.group != 0 && kv_has_one_keyspace(kv)) ||
+           kv_spool_is_needed(kv, script->borders, command);
+}
+
+/* Beside the keys that it names. Without a directory, SORT cannot tell whose the keys of its patterns are. */
+static bool needs_other_groups(const struct script *script, const struct command_spec *spec,
+                               const struct command *command)
+{
+    const struct kv *kv = script->call->kv;
+    struct span rest = command_patterns(command), head;
+    return (spec->key_flags & KEYS_OF_ALL_GROUPS) != 0 || (spec->parent == OP_PUBSUB && kv->shard.group != 0) ||
+           publishes_in_default(script, command) ||
+           (kv->directory == NULL && !kv->shard.has_range && command_pattern_next(&rest, &head));
+}
+
 static const char *check_keys(struct script *script, const struct command_spec *spec, const struct command *command)
 {
-    const struct directory *directory = script->call->kv->directory;
-    const struct kv_shard *shard = &script->call->kv->shard;
+    const struct kv *kv = script->call->kv;
+    const struct kv_shard *shard = &kv->shard;
     if (script->is_driven ||
-        (!shard->has_range && (directory != NULL ? directory->prefix_count == 0 : script->borders.size == 0)))
+        (!shard->has_range && !shard->others.exist && (kv->directory != NULL || script->borders.size == 0)))
         return NULL;
-    if (((spec->key_flags & KEYS_OF_ALL_GROUPS) != 0 || (spec->parent == OP_PUBSUB && shard->group != 0)) &&
-        driven_may_take_script(script->call))
-        script_stop(SCRIPT_STRAYED);
-    if (kv_spool_is_needed(script->call->kv, script->borders, command) && driven_may_take_script(script->call))
+    bool may_stray = driven_may_take_script(script->call);
+    if (may_stray && needs_other_groups(script, spec, command))
         script_stop(SCRIPT_STRAYED);
     if ((spec->key_flags & KEYS_OF_ALL_GROUPS) != 0)
         return shard->has_range ? "CROSSGROUP a script runs in one shard, so it cannot call a command over a whole "
@@ -189,9 +208,9 @@ static const char *check_keys(struct script *script, const struct command_spec *
                "alone, or in a MULTI";
     struct command_keys keys = command_keys_of(spec, command);
     for (struct span key; command_keys_next(&keys, &key); script->has_key = true) {
-        if ((owner_of(script, key) == shard->group && kv_shard_owns(shard, key)) || tx_is_guest(script->call->kv, key))
+        if ((is_of_group(script, key) && kv_shard_owns(shard, key)) || tx_is_guest(kv, key))
             continue;
-        if (shard->has_range)
+        if (shard->has_range || kv_has_one_keyspace(kv))
             stop_straying(script, key);
         return "CROSSGROUP the script named a key of another group, which is not among its KEYS";
     }

@@ -45,6 +45,17 @@ bool script_count_keys(struct script *script, const char *error)
     return true;
 }
 
+void script_answer_missing(struct kv_call *call, const char *error)
+{
+    static const char early[] = "TRYAGAIN the group is new, and has no scripts and functions yet; nothing was executed";
+    struct kv *kv = call->kv;
+    if (kv_has_one_keyspace(kv) && kv_awaits_inheritance(kv) && driven_may_take_script(call)) {
+        kv->meter.end = METER_LACKS_TIME;
+        error = memcpy(kv->meter.error, early, sizeof early);
+    }
+    kv_call_error(call, error);
+}
+
 static void answer_over_budget(struct script *script, enum kv_setting budget)
 {
     struct kv_call *call = script->call;

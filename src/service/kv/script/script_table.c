@@ -1,6 +1,7 @@
 /* Hooks for single instructions that can take long: on a table that was emptied, whose keys collide, or that is hashed
  * anew, and calls with very many arguments. */
 #include "service/kv/script/script_hooks.h"
+#include "service/kv/script/script.h"
 #include "service/kv/script/script_inside.h"
 #include "service/kv/script/script_machine.h"
 
@@ -83,5 +84,6 @@ int script_hook_luaH_next(lua_State *lua, struct lua_table *table, struct lua_va
 int script_hook_luaD_precall(lua_State *lua, struct lua_value *function, int result_count)
 {
     script_spend(2 + (uint64_t)(((const struct lua_thread *)(void *)lua)->top - function) / 2);
+    script_now()->ignores_result = result_count == 0;
     return lua51_luaD_precall(lua, function, result_count);
 }

@@ -49,10 +49,15 @@ static inline bool key_has_tag(struct span key)
     return close != NULL && close > open + 1;
 }
 
+static inline bool key_begins_with(struct span key, struct span prefix)
+{
+    return key.size >= prefix.size && (prefix.size == 0 || memcmp(key.data, prefix.data, prefix.size) == 0);
+}
+
 /* The prefix is not empty. */
 static inline bool key_prefix_claims(const struct key_prefix *prefix, struct span key)
 {
-    return key.size >= prefix->size && memcmp(key.data, prefix->bytes, prefix->size) == 0 && !key_has_tag(key);
+    return key_begins_with(key, key_prefix_span(prefix)) && !key_has_tag(key);
 }
 
 /* The claim that covers a key of that slot, or NULL. */

@@ -56,6 +56,7 @@ void kv_shard_load(struct kv *kv)
                                .has_range = begins_empty};
     transfer_load(kv);
     kv_set_watcher(kv, WATCHER_TRANSFER, shard->transfer.number != 0);
+    kv_claims_load(kv);
     if (!kv_row_get(kv, ROW, (struct item_key){0}, &rest) || rest.size < FIELDS_SIZE)
         return;
 #define LOAD(type, field) shard->field = (type)load_u64(span_take(&rest, 8));
@@ -177,8 +178,7 @@ bool kv_shard_is_foreign(const struct kv *kv, struct span key)
 {
     bool is_own = kv_shard_owns(&kv->shard, key) ||
                   (rule_is_off(kv->spec, TRANSFER_NOT_CLOSED) && kv_shard_has(&kv->shard, key, slot_of_key(key)));
-    return !is_own ||
-           (kv->directory != NULL && kv->directory->prefix_count > 0 && directory_owner(kv->directory, key) != NULL);
+    return !is_own || kv_key_is_claimed(kv, key);
 }
 
 static bool is_foreign(void *context, struct span key)
@@ -200,7 +200,8 @@ bool kv_shard_refuses(struct kv_call *call, const struct command *command)
     struct span key = span_string("");
     char refusal[SHARD_REFUSAL_SIZE];
     if (!(command_find_key(command, is_foreign, kv, &key) || kv_shard_misses_heirs(kv, command) ||
-          is_script_after_retirement(kv, *command)) ||
+          is_script_after_retirement(kv, *command) ||
+          (kv->shard.others.take_all && tx_is_over_database(command->op))) ||
         rule_is_off(kv->spec, SHARD_OWNER_UNCHECKED))
         return false;
     (void)reply_append(call->reply, kv_shard_refusal(kv, key, refusal));

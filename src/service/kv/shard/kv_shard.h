@@ -18,12 +18,14 @@
  *   SPLIT_SHED     0: drops some of the keys of other slots
  *
  * A command without keys comes to every shard inside SHARD_READ or SHARD_UPDATE. Their answer is an array: the shard's
- * first slot, its end slot, its latest heir or 0, and the answer of that command. Where prefixes are kept together, a
- * string of areas follows (kv_scope.h): the one that the answer is about, and those that it lacks of that one. With a
- * scope, all of these name only what lies within it. SHARD_KEYSPACE answers three numbers for each database: its keys,
- * those of them that expire, and their mean time to live.
+ * first slot, its end slot, its latest heir or 0, and the answer of that command. From LEVEL_ONE_KEYSPACE on, `default`
+ * names the newest group with a prefix in the place of an older heir. Where prefixes are kept together, a string of
+ * areas follows (kv_scope.h): the one that the answer is about, and those that it lacks of that one. With a scope, all
+ * of these name only what lies within it. SHARD_KEYSPACE answers three numbers for each database: its keys, those of
+ * them that expire, and their mean time to live.
  *
  *     kv_shard.c   the state, and refusals
+ *     kv_claims.c  the prefixes of other groups
  *     kv_split.c   the commands of a split
  *     kv_shed.c    dropping the keys of other slots
  *     kv_slots.c   the index of keys by slot
@@ -33,6 +35,8 @@
 #define LOCKSTEP_SERVICE_KV_SHARD_KV_SHARD_H
 
 #include "service/kv/call/kv_call.h"
+#include "contract/level.h"
+#include "service/kv/shard/kv_claims.h"
 #include "service/kv/shard/kv_scope.h"
 #include "service/kv/shard/kv_shard_state.h"
 #include "service/kv/shard/kv_slots.h"
@@ -43,6 +47,17 @@ void kv_shard_store(struct kv *kv);
 /* For a new cluster, after kv_shard_assign. Its logs do not hold the splits that made the shards up to that number, so
  * no twin of one of those may be filled from this state. */
 void kv_shard_settle_splits(struct kv *kv, uint32_t heir_max);
+
+static inline bool kv_has_one_keyspace(const struct kv *kv)
+{
+    return kv->level == 0 || kv->level >= LEVEL_ONE_KEYSPACE;
+}
+
+/* Does the group refuse the keys that it does not own? */
+static inline bool kv_shard_checks_keys(const struct kv *kv)
+{
+    return kv->shard.has_range || (kv->shard.others.exist && kv_has_one_keyspace(kv));
+}
 
 enum { SHARD_REFUSAL_SIZE = sizeof SHARD_REFUSAL + 20 };
 /* The answer to a command with that key, which the shard does not own. */
@@ -59,7 +74,7 @@ void kv_shard_refuses_script(struct kv_call *call, uint32_t slot, const struct k
 /* The command inside a SHARD_READ or a SHARD_UPDATE. False: it is neither. */
 bool kv_shard_unwrap(const struct command *command, struct command *out);
 /* Is it a change for all groups, or an EXEC with a command for all, which its node has sent to `default` alone because
- * it knows of no shards? */
+ * it knows of no other group with keys? */
 bool kv_shard_misses_heirs(const struct kv *kv, const struct command *command);
 /* For a command over a whole database. True after an answered error: its node took `default` for the owner of all keys.
  */

@@ -33,12 +33,22 @@ struct kv_split {
     struct split_nodes ready;      /* whose twins have caught up */
 };
 
+/* What is at hand of the claims of groups with a prefix (kv_claims.h). */
+struct kv_claims {
+    bool exist;
+    bool hide_keys;  /* some of which are still stored here */
+    bool take_all;   /* this group is closed */
+    uint32_t newest; /* the highest number of such a group */
+    uint64_t digest; /* of the numbers in the row */
+};
+
 struct kv_shard {
     uint32_t group;                /* whose state this is; in a twin that is not the twin's own group */
     bool has_range;                /* false: it owns all slots, as every group of a cluster without shards does */
     uint32_t first_slot, end_slot; /* that it owns; both are 0 if it has none */
     struct key_prefix prefix;      /* it owns only the keys that this claims; empty: the ordinary ones */
     struct prefix_claims claims;   /* of other shards, to ordinary keys in its slots */
+    struct kv_claims others;
     uint64_t generation;           /* see kv_shard_generation */
     uint64_t epoch;                /* the number of splits in its history, those of its ancestors included */
     uint64_t born;                 /* the index at which it was divided from its parent; 0 in `default` */

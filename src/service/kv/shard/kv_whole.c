@@ -65,7 +65,8 @@ static void execute_within(struct kv_call *call, const struct command *command, 
         kv_call_array(call, areas.size > 0 ? 5 : 4);
         kv_call_count(call, area.first_slot);
         kv_call_count(call, area.end_slot);
-        kv_call_count(call, kv_shard_latest_heir(shard));
+        uint32_t heir = kv_shard_latest_heir(shard), claim = kv_has_one_keyspace(call->kv) ? shard->others.newest : 0;
+        kv_call_count(call, shard->group == 0 && claim > heir ? claim : heir);
         struct kv_call inner = *call;
         inner.nested = true;
         inner.room_end = SIZE_MAX; /* the answer is judged as a whole */
@@ -104,7 +105,7 @@ void kv_shard_update(struct kv_call *call)
 bool kv_shard_misses_heirs(const struct kv *kv, const struct command *command)
 {
     struct command meant = *command;
-    if (kv->shard.group != 0 || !kv->shard.has_range)
+    if (kv->shard.group != 0 || !kv_shard_checks_keys(kv))
         return false;
     /* Below LEVEL_TRANSFERS a command over a database gets an error of its own. Other reads are harmless here. */
     if (tx_is_over_database(meant.op))

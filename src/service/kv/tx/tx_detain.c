@@ -156,7 +156,7 @@ static bool gives_up(struct kv_call *call, const struct detained *detained, bool
 static bool attempt(struct kv_call *call, const struct command *command)
 {
     const struct directory *directory = call->kv->directory;
-    if (call->kv->shard.has_range && kv_shard_refuses(call, command))
+    if (kv_shard_checks_keys(call->kv) && kv_shard_refuses(call, command))
         return false;
     if (directory == NULL || directory_owner_of_command(directory, command) == NULL)
         return gate_attempt(call, command);

@@ -18,7 +18,8 @@ static const char OUTDATED[] = "DEADLOCK a key has expired while the script ran;
 bool driven_may_take_script(const struct kv_call *call)
 {
     const struct kv *kv = call->kv;
-    return (kv->level == 0 || kv->level >= LEVEL_DRIVEN_SCRIPTS) && kv->shard.has_range && kv->meter.running &&
+    bool is_one_of_several = kv_shard_checks_keys(kv) || (kv->shard.group != 0 && kv_has_one_keyspace(kv));
+    return (kv->level == 0 || kv->level >= LEVEL_DRIVEN_SCRIPTS) && is_one_of_several && kv->meter.running &&
            kv->meter.end == METER_GOES_ON && call->spec->op != OP_ROUTE_CONVERT;
 }
 
@@ -151,7 +152,7 @@ static bool drop_expired_keys(struct kv *kv, const struct tx_step *step)
 
 unsigned driven_manner(const struct kv *kv)
 {
-    return kv->tx.workspace != NULL ? workspace_step(kv)->manner : 0;
+    return kv->tx.workspace != NULL ? workspace_step(kv)->manner : kv->tx.previewed_manner;
 }
 
 void driven_begin_answer(struct kv_call *call, const struct tx_step *step)

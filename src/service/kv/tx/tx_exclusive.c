@@ -141,12 +141,19 @@ void exclusive_end(struct kv *kv, bool commits)
 
 /* ---- commands for all groups ---- */
 
-bool exclusive_is_for_all_groups(const struct tx_step *step)
+/* A script's description must show what the part has done to scripts and functions. */
+static bool describes_changed_script(const struct kv *kv, const struct tx_step *step, uint16_t op)
+{
+    bool is_stored = op == OP_FCALL || op == OP_FCALL_RO || op == OP_EVALSHA || op == OP_EVALSHA_RO;
+    return is_stored && step->manner != 0 && kv_has_one_keyspace(kv) && exclusive_has_postponed(kv);
+}
+
+bool exclusive_previews(const struct kv *kv, const struct tx_step *step)
 {
     struct span rest = step->commands, bytes;
     struct command command;
     while (argument_next(&rest, &bytes) && command_open(bytes, &command))
-        if (!tx_is_for_all_groups(command.op))
+        if (!tx_is_for_all_groups(command.op) && !describes_changed_script(kv, step, command.op))
             return false;
     return step->count > 0;
 }
@@ -190,10 +197,12 @@ static uint16_t preview(struct kv_call *call, const struct tx_step *step, struct
     execute_postponed(kv);
     struct span rest = step->commands, bytes;
     uint64_t work_before = kv->pool.usage.work;
+    kv->tx.previewed_manner = step->manner;
     for (const uint8_t *at = rest.data; argument_next(&rest, &bytes); at = rest.data) {
         call->random = hash_mix(call->random, bytes.size);
         execute_and_note(call, span_of(at, ARGUMENT_HEADER_SIZE + bytes.size), note, &emptied);
     }
+    kv->tx.previewed_manner = 0;
     kv_call_bulk(call, (struct span){0});
     driven_answer_work(call, step, kv->pool.usage.work - work_before);
     uint8_t wanted = kv->telling.wanted;

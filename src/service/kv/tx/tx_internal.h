@@ -152,7 +152,8 @@ void exclusive_load(struct kv *kv);
 void exclusive_take(struct kv *kv, struct tx_id id);
 /* In the place of drafts_end. */
 void exclusive_end(struct kv *kv, bool commits);
-bool exclusive_is_for_all_groups(const struct tx_step *step);
+/* Is the step one for exclusive_run? */
+bool exclusive_previews(const struct kv *kv, const struct tx_step *step);
 /* Is it a change to scripts, functions or settings? Those of others wait while the group is held. */
 bool exclusive_postpones(uint16_t op);
 bool exclusive_has_postponed(const struct kv *kv);

@@ -56,6 +56,7 @@ struct kv_tx {
     /* Within a delivery: */
     bool sweeps;   /* one is due */
     bool released; /* something has happened that detained commands may wait for */
+    unsigned previewed_manner; /* of a driven step, while its commands run on a preview (tx_exclusive.c) */
     bool may_stop; /* the command can be given up as a whole while its script runs */
     struct tx_hindrance hindrance;
     struct workspace *workspace; /* of the step that runs */

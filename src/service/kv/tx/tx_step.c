@@ -1,5 +1,4 @@
 /* A step of a transaction (TX_STEP in tx_words.h): it does all that it is to, or nothing. */
-#include "service/directory/directory.h"
 #include "service/kv/kv_exec.h"
 #include "service/kv/shard/kv_shard.h"
 #include "service/kv/transfer/transfer.h"
@@ -36,9 +35,7 @@ static void refuse_stray(struct kv_call *call)
 
 static bool may_take(struct kv_call *call, const struct tx_step *step, struct span key)
 {
-    const struct directory *directory = call->kv->directory;
-    bool strays = (directory != NULL && directory_owner(directory, key) != NULL) ||
-                  !kv_shard_owns(&call->kv->shard, key);
+    bool strays = kv_key_is_claimed(call->kv, key) || !kv_shard_owns(&call->kv->shard, key);
     if (strays)
         refuse_stray(call);
     return !strays && !gate_is_taken(call->kv, key, step->head.id);
@@ -94,6 +91,16 @@ static bool must_wait_to_begin(struct kv *kv, const struct tx_head *head)
     return true;
 }
 
+/* A part that holds the whole group is one of a transaction over all groups, so its front must know those that have
+ * taken keys from this one. And what this group has yet to inherit must not undo the transaction's changes. */
+static bool is_held_too_early(const struct kv *kv, const struct tx_head *head)
+{
+    uint32_t newest = kv->shard.others.newest;
+    return (head->flags & TX_EXCLUSIVE) != 0 && (head->end_slot & TX_KNOWS_TRANSFERS) != 0 && kv_has_one_keyspace(kv) &&
+           ((newest > kv->shard.transfer.number && !tx_knows_transfer(head->end_slot, newest)) ||
+            kv_awaits_inheritance(kv));
+}
+
 /* False after an answered error, or with a hindrance. */
 static bool find_or_begin(struct kv_call *call, const struct tx_step *step, struct tx_part *out)
 {
@@ -104,6 +111,8 @@ static bool find_or_begin(struct kv_call *call, const struct tx_step *step, stru
         return !kv_call_failed(call, out->state == TX_PREPARED || out->home != head->home ? TX_ERROR_MALFORMED : NULL);
     if ((head->flags & TX_FIRST) == 0 || (at_home && mail_is_fenced(kv, head->id)))
         return !kv_call_failed(call, kv->level != 0 && kv->level < LEVEL_SHARDS ? ended_before_shards : ended);
+    if (kv->shard.others.take_all || is_held_too_early(kv, head))
+        return !kv_call_failed(call, TX_ERROR_STRAYS);
     if (mail_is_closed(kv))
         return !kv_call_failed(call, closed);
     if (kv_shard_is_closed(kv) || transfer_refuses_part(kv, (head->flags & TX_EXCLUSIVE) != 0, head->end_slot))
@@ -220,7 +229,7 @@ static bool run_commands(struct kv_call *call, const struct tx_step *step, struc
         done = deletion_run(call, step, part);
     else if (stash_suits(step))
         done = stash_run(call, step, part);
-    else if ((step->head.flags & TX_EXCLUSIVE) != 0 && exclusive_is_for_all_groups(step))
+    else if ((step->head.flags & TX_EXCLUSIVE) != 0 && exclusive_previews(call->kv, step))
         done = exclusive_run(call, step, part);
     else
         return workspace_run(call, step, part);

@@ -27,8 +27,8 @@ enum {
     TX_HEAD_SIZE = TX_ID_SIZE + 28,
     TX_LETTER_SIZE = TX_ID_SIZE + 1,
     TX_REPORT_SIZE = TX_ID_SIZE + 20,
-    TX_GROUPS_MAX = 16,   /* of one transaction in a cluster without shards, */
-    TX_OUTSIDERS_MAX = 8, /* and outside participants */
+    TX_GROUPS_MAX = 16,   /* of one transaction below LEVEL_SHARDS */
+    TX_OUTSIDERS_MAX = 8, /* outside participants of one transaction */
     TX_REPORTS_MAX = 1000,
     TX_DEADLOCK_MS = 500,
 };
@@ -76,7 +76,9 @@ struct tx_head {
 };
 
 /* Once there have been transfers, a front tells each shard the number of its latest one, as the directory lists it. A
- * shard that has been in a later one refuses. So the front knows every partner of every shard, and misses none. */
+ * shard that has been in a later one refuses. So the front knows every partner of every shard, and misses none.
+ * Transfers and groups share their numbers, so it tells the newest group with a prefix among that
+ * group's keys instead, if that is later. */
 enum { TX_KNOWS_TRANSFERS = 0x8000 };
 
 static inline uint16_t tx_transfers_known(uint32_t latest)

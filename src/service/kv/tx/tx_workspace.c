@@ -9,6 +9,7 @@
 #include "service/kv/call/kv_answer.h"
 #include "service/kv/kv_exec.h"
 #include "service/kv/limits/kv_meter.h"
+#include "service/kv/shard/kv_claims.h"
 #include "service/kv/tx/tx_ablation.h"
 #include "service/kv/tx/tx_driven.h"
 #include "service/kv/tx/tx_excerpt.h"
@@ -115,8 +116,7 @@ static bool strays(const struct kv *kv, struct span key)
 {
     if ((kv->tx.workspace->step->head.flags & TX_HOST) == 0)
         return false;
-    bool has_prefix = kv->directory != NULL && directory_owner(kv->directory, key) != NULL;
-    return (has_prefix || !kv_shard_owns(&kv->shard, key)) && !tx_is_guest(kv, key);
+    return (kv_key_is_claimed(kv, key) || !kv_shard_owns(&kv->shard, key)) && !tx_is_guest(kv, key);
 }
 
 /* It must not wait for a key, since it holds keys of later groups. The next attempt takes that key in its turn. */

@@ -1,6 +1,5 @@
 /* The attempts at a job whose scripts are driven (drive.h). */
 #include "base/time.h"
-#include "front/resp/shards/sharded.h"
 #include "front/resp/tx/coordinator.h"
 
 enum {
@@ -21,16 +20,25 @@ static bool would_travel(const struct front *front, struct command command)
            !route_group_of_command(node_directory(front->node), command.whole, &(uint32_t){0});
 }
 
+/* Only the description of a driven script shows what its own transaction has done to it (service/kv/tx/tx_driven.h). */
+static bool changes_scripts(const struct command *command)
+{
+    return tx_is_for_all_groups(command->op) && command->op != OP_SCRIPT_LOAD &&
+           command_of_service(command->op)->group == GROUP_SCRIPTING &&
+           command_of_service(command->op)->kind == COMMAND_UPDATE;
+}
+
 bool drive_is_needed(const struct coordinator *coordinator, struct span commands)
 {
     bool has_script = false, travels = false;
     struct span rest = commands;
     for (struct command command; !has_script && command_next(&rest, &command);)
         has_script = drive_is_script(command_innermost(command));
-    if (!has_script || !shards_hide_groups(coordinator->front))
+    if (!has_script)
         return false;
     for (struct command command; !travels && command_next(&commands, &command);)
-        travels = would_travel(coordinator->front, command_innermost(command)) || span_has_patterns(command);
+        travels = changes_scripts(&command) || would_travel(coordinator->front, command_innermost(command)) ||
+                  span_has_patterns(node_directory(coordinator->front->node), command);
     return travels;
 }
 
@@ -74,7 +82,7 @@ bool drive_locks_first(const struct coordinator *coordinator)
     const struct drive_lessons *lessons = &coordinator->lessons.drive;
     /* The home of ONCE must own the first key. It cannot check that from the fingerprint which it gets if the commands
      * also use a group with a prefix. */
-    bool checks_home = coordinator_has_token(coordinator) && front_has_prefix_groups(coordinator->front);
+    bool checks_home = coordinator_has_token(coordinator) && node_directory(coordinator->front->node)->prefix_count > 0;
     return lessons->drives && (lessons->conflicts + lessons->doublings > 0 || lessons->held_op != 0 ||
                                coordinator->stages.holds_shards || checks_home);
 }

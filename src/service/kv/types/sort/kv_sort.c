@@ -4,6 +4,7 @@
  * of one group, and those that a transaction has borrowed from other shards. */
 #include "service/kv/types/hash/kv_hash.h"
 #include "service/kv/limits/kv_meter.h"
+#include "service/kv/shard/kv_shard.h"
 #include "service/kv/types/list/kv_list.h"
 #include "service/kv/types/set/kv_set.h"
 #include "service/kv/tx/tx.h"
@@ -113,7 +114,9 @@ static struct span fetch(struct sort *sort, struct span pattern, struct span ele
         !buffer_append(&sort->key, pattern.data + star + 1, (in_hash ? arrow : pattern.size) - star - 1))
         sort->error = KV_ERROR_MEMORY;
     struct kv *kv = sort->call->kv;
-    if (!kv_shard_owns(&kv->shard, buffer_span(&sort->key)) && !tx_is_guest(kv, buffer_span(&sort->key))) {
+    bool is_claimed = kv_has_one_keyspace(kv) && kv_key_is_claimed(kv, buffer_span(&sort->key));
+    if ((is_claimed || !kv_shard_owns(&kv->shard, buffer_span(&sort->key))) &&
+        !tx_is_guest(kv, buffer_span(&sort->key))) {
         if (!tx_step_wants(kv, sort->call->db, buffer_span(&sort->key)))
             sort->error = "CROSSGROUP a pattern of SORT names a key of another shard; nothing was executed: give all "
                           "its keys the same hash tag";
