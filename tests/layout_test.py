@@ -85,7 +85,7 @@ REPLAYING = (
     "node/speech/", "node/succession/plan_words.c", "node/scrub/scrub_slices.c", "node/shard/split_lost.c",
     "node/backup/backup_part.c", "node/backup/marker.c", "node/backup/origin.c", "node/backup/old_logs",
     "node/identity/node_founders", "node/identity/node_start.c", "node/identity/original_level",
-    "host/real/host_node.c", "tools/backup/",
+    "host/real/host_node.c", "tools/backup/", "tools/rebuild/",
     # These concern the level at which a cluster began.
     "node/level/node_level.c", "front/resp/settings/database_scope.c", "front/resp/groups/new_group_nodes_test.c",
     "tools/build.c", "tools/server/config/config_options.c",

@@ -35,7 +35,7 @@ static void configure(struct mix *mix)
     run.dice = world_dice(mix->options.seed, KEY_OUTSIDE, 5, 0);
 }
 
-/* ---- recovering, by the steps of tools/backup/new_cluster.c ---- */
+/* ---- recovering, by the steps of tools/rebuild/cluster/new_cluster.c ---- */
 
 struct claimants {
     struct shard_claim *claims;

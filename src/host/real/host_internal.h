@@ -17,7 +17,7 @@
 #include "host/real/descriptor.h"
 #include "host/real/disk.h"
 #include "host/real/host.h"
-#include "host/real/host_heap.h"
+#include "host/real/host_node.h"
 #include "host/real/log/clients_log.h"
 #include "host/real/log/groups_log.h"
 #include "host/real/members.h"

@@ -9,7 +9,7 @@
 #include "base/heap_system.h"
 #include "base/time.h"
 #include "contract/level.h"
-#include "host/real/host_heap.h"
+#include "host/real/host_node.h"
 #include "node/backup/backup_rules.h"
 
 /* A transaction that an absent shard lacks may have been decided so long before that shard's state ends. */

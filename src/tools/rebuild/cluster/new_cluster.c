@@ -1,5 +1,5 @@
 /* The data directories of a new cluster (new_cluster.h). */
-#include "tools/backup/new_cluster.h"
+#include "tools/rebuild/cluster/new_cluster.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
-#include "tools/backup/partial_report.h"
-#include "tools/backup/settlement.h"
+#include "tools/rebuild/cluster/partial_report.h"
+#include "tools/rebuild/cluster/settlement.h"
 #include "tools/up/up_data.h"
 #include "tools/words.h"
 #include "host/real/clock.h"

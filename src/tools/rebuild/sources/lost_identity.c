@@ -2,7 +2,7 @@
  *
  * No other file names the protocol. The tag is a hash of it, but also of addresses, and a restored cluster keeps the
  * tag under another protocol. So the operator names it, and the forms of the records and the checkpoint must agree. */
-#include "tools/backup/lost_identity.h"
+#include "tools/rebuild/sources/lost_identity.h"
 
 #include <inttypes.h>
 #include <stdio.h>

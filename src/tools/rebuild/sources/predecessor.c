@@ -1,5 +1,5 @@
 /* The former cluster's identity and addresses (predecessor.h). */
-#include "tools/backup/predecessor.h"
+#include "tools/rebuild/sources/predecessor.h"
 
 #include <stdio.h>
 #include <string.h>

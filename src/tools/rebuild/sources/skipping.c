@@ -1,11 +1,11 @@
 /* The entries that a recovery leaves out (skipping.h). */
-#include "tools/backup/skipping.h"
+#include "tools/rebuild/sources/skipping.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "tools/backup/new_cluster.h"
+#include "tools/rebuild/cluster/new_cluster.h"
 #include "host/real/crash_file.h"
 
 static struct {

@@ -3,7 +3,7 @@
 #ifndef LOCKSTEP_CLI_BACKUP_COPIES_H
 #define LOCKSTEP_CLI_BACKUP_COPIES_H
 
-#include "tools/backup/new_cluster.h"
+#include "tools/rebuild/cluster/new_cluster.h"
 #include "node/backup/salvage.h"
 
 struct copies {

@@ -1,9 +1,9 @@
 /* Judging the copies that a recovery has taken (wholeness.h). */
-#include "tools/backup/wholeness.h"
+#include "tools/rebuild/sources/wholeness.h"
 
 #include "node/node_members.h"
 #include "tools/backup/backup_time.h"
-#include "tools/backup/partial_report.h"
+#include "tools/rebuild/cluster/partial_report.h"
 
 struct judgement {
     const struct copies *copies;

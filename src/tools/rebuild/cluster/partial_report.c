@@ -1,8 +1,8 @@
 /* Naming the transactions that are not whole (partial_report.h). */
-#include "tools/backup/partial_report.h"
+#include "tools/rebuild/cluster/partial_report.h"
 
 #include "tools/backup/backup_time.h"
-#include "tools/backup/new_cluster.h"
+#include "tools/rebuild/cluster/new_cluster.h"
 
 enum { NAME_SIZE = 96, NAMES_SHOWN_MAX = TX_GROUPS_MAX + 1 };
 

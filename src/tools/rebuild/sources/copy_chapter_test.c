@@ -27,9 +27,9 @@
 #include "service/directory/kv_groups.h"
 #include "storage/checkpoint.h"
 #include "storage/checkpoint_point.h"
-#include "tools/backup/site_point.h"
+#include "tools/rebuild/sources/site_point.h"
 
-#include "tools/backup/copy_chapter.c"
+#include "tools/rebuild/sources/copy_chapter.c"
 #include "tools/backup/points.c"
 
 enum { VOTERS = 3, STANDBY = 4, GROUPS_MAX = 4, TAGS = 3 /* {a}, {b} and {c} end in three shards */ };

@@ -1,6 +1,6 @@
 /* A new cluster from a snapshot (snapshot_restore.h): an empty first group, and a name service into which the keys and
  * leases are loaded by the commands of an import. */
-#include "tools/backup/snapshot_restore.h"
+#include "tools/rebuild/sources/snapshot_restore.h"
 
 #include <fcntl.h>
 #include <sys/mman.h>

@@ -1,5 +1,5 @@
 /* The states of a new cluster's groups, after a recovery or a partial restore (settlement.h). */
-#include "tools/backup/settlement.h"
+#include "tools/rebuild/cluster/settlement.h"
 
 #include "service/directory/directory_shards.h"
 

@@ -7,7 +7,7 @@
 
 #include <stdio.h>
 
-#include "tools/backup/copy_chapter.h"
+#include "tools/rebuild/sources/copy_chapter.h"
 
 struct site_copies;
 

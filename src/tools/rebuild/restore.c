@@ -1,9 +1,9 @@
 /* lockstep restore: a new cluster from a backup. */
 #include "access/service_group.h"
 #include "tools/backup/backup_time.h"
-#include "tools/backup/new_cluster.h"
+#include "tools/rebuild/cluster/new_cluster.h"
 #include "tools/backup/series.h"
-#include "tools/backup/snapshot_restore.h"
+#include "tools/rebuild/sources/snapshot_restore.h"
 #include "tools/cli.h"
 #include "service/names/names.h"
 

@@ -5,7 +5,7 @@
 #ifndef LOCKSTEP_CLI_BACKUP_WHOLENESS_H
 #define LOCKSTEP_CLI_BACKUP_WHOLENESS_H
 
-#include "tools/backup/copies.h"
+#include "tools/rebuild/sources/copies.h"
 
 /* For the copies that were taken, once their histories have been noted. Says what may be torn, and then returns false.
  * A group without a copy has been given up by name, so what it lacks does not count. */

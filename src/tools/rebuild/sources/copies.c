@@ -1,9 +1,9 @@
 /* Taking the survivors' copies (copies.h). */
-#include "tools/backup/copies.h"
+#include "tools/rebuild/sources/copies.h"
 
 #include "base/array.h"
 #include "tools/backup/backup_time.h"
-#include "tools/backup/wholeness.h"
+#include "tools/rebuild/sources/wholeness.h"
 #include "service/directory/directory_shards.h"
 
 static void require(bool done, const struct node *node, const char *path)

@@ -1,5 +1,5 @@
 /* Finding the last round that is whole in some copy of each group (site_point.h). */
-#include "tools/backup/site_point.h"
+#include "tools/rebuild/sources/site_point.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* Copies as a chapter (copy_chapter.h). Only the places of the records are kept; a body is read when it is asked for.
  */
-#include "tools/backup/copy_chapter.h"
+#include "tools/rebuild/sources/copy_chapter.h"
 
 #include "base/array.h"
 #include "tools/backup/backup_file.h"
