@@ -21,7 +21,8 @@ static void recover_alone(struct world *world, const struct process *process)
 {
     const struct member *member = process->up ? node_member_of(process->node, WORLD_GROUP) : NULL;
     struct survivors survivors;
-    /* Unlike `lockstep recover` (tools/rebuild/sources/lost_identity.h), survivors_open leaves out a disk without an identity.
+    /* Unlike `lockstep recover` (tools/rebuild/sources/lost_identity.h), survivors_open leaves out a disk without an
+     * identity.
      */
     if (member == NULL || member->state_index == 0 || process->node->identity.standing != STANDING_MEMBER ||
         wal_stored_position(process->node->wal, WORLD_GROUP) + 1 != wal_next_position(process->node->wal, WORLD_GROUP))

@@ -258,8 +258,6 @@ uint64_t host_command_bytes(const struct host_options *options);
 /* Opens the data directory and makes the node. The same. */
 int host_make_node(struct real_host *host, char *why, size_t why_size);
 const char *host_keys_path(const struct host_options *options, char out[HOST_PATH_SIZE]);
-uint64_t host_draw_seed(void);
-enum { HOST_GROUP_SPARE_BYTES = 16 << 20 };
 
 /* ---- host_tls.c ---- */
 

@@ -16,7 +16,6 @@
 #include "base/error.h"
 #include "base/hash.h"
 #include "base/heap_system.h"
-#include "base/hash.h"
 #include "base/panic.h"
 #include "contract/level.h"
 #include "host/real/clock.h"
@@ -80,31 +79,35 @@ uint64_t host_command_bytes(const struct host_options *options)
     return bytes > COMMAND_BYTES_DEFAULT ? bytes : COMMAND_BYTES_DEFAULT;
 }
 
-static void fill_spec(struct real_host *host, const struct protocol *protocol, uint64_t identity)
+struct group_spec host_first_group(const struct protocol *protocol, uint32_t self, const uint32_t *members,
+                                   uint32_t member_count, uint32_t k)
+{
+    struct group_spec spec = {.name = "default",
+                              .self = self,
+                              .members = members,
+                              .member_count = member_count,
+                              .k = k,
+                              .protocol = protocol,
+                              .service = &kv_groups_service};
+    spec_defaults(&spec.tuning);
+    spec.tuning.service_heap_bytes = DATA_SPACE;
+    return spec;
+}
+
+static void fill_spec(struct real_host *host, const struct protocol *protocol)
 {
     const struct host_options *options = &host->options;
-    host->spec = (struct group_spec){
-        .group = 0,
-        .name = "default",
-        .self = options->id,
-        .members = host->members.nodes,
-        .member_count = host->members.count,
-        .k = first_k(host, protocol),
-        .protocol = protocol,
-        .service = &kv_groups_service,
-        .settings = host->group_settings,
-        .hash_key = {hash_mix(identity, 1), hash_mix(identity, 2)},
-    };
+    host->spec = host_first_group(protocol, options->id, host->members.nodes, host->members.count,
+                                  first_k(host, protocol));
+    host->spec.settings = host->group_settings;
     if (options->lease_ns != 0)
         snprintf(host->group_settings, sizeof host->group_settings, LEASE_SETTING "=%d",
                  (int)(options->lease_ns / NS_PER_MS));
     struct tuning *tuning = &host->spec.tuning;
-    spec_defaults(tuning);
     tuning->heartbeat_ns = options->heartbeat_ns;
     tuning->election_timeout_ns = options->election_timeout_ns;
     tuning->thrift_ns = options->thrift_ns > 0 ? options->thrift_ns : 1; /* 0 would leave commits to heartbeats */
     tuning->service_bytes_max = options->memory_bytes_max;
-    tuning->service_heap_bytes = DATA_SPACE;
     tuning->signatures = options->signatures;
     tuning->command_bytes_max = host_command_bytes(options);
 }
@@ -410,32 +413,45 @@ static void tell_script_line(void *context, struct span line)
     report(&host->report, REPORT_NOTICE, "node %" PRIu32 ": %s", host->options.id, text);
 }
 
+void host_node_options(struct node_options *out, struct group_spec *first, uint64_t tag, const char *name,
+                       struct disk *disk, uint32_t *peers)
+{
+    invariant(first->group == 0, "a node begins with the group default");
+    first->hash_key[0] = hash_mix(tag, 1);
+    first->hash_key[1] = hash_mix(tag, 2);
+    node_options_default(out);
+    for (uint32_t i = 0; i < first->member_count; i++)
+        if (first->members[i] != first->self)
+            peers[out->peer_count++] = first->members[i];
+    out->peers = peers;
+    out->id = first->self;
+    out->cluster_name = name;
+    out->cluster = tag;
+    out->groups = first;
+    out->group_count = 1;
+    out->groups_max = DIRECTORY_GROUPS_MAX;
+    out->disk = disk;
+    out->region_make = host_make_heap;
+    out->sparse_region_make = host_make_sparse_heap;
+    out->group_spare_bytes = 16 << 20;
+    out->region_free = heap_destroy_system;
+    out->wall_ns = clock_wall_ns();
+}
+
 static void fill_node_options(struct real_host *host, uint64_t identity)
 {
     const struct host_options *options = &host->options;
     struct node_options *node = &host->node_options;
-    node_options_default(node);
-    uint32_t peer_count = 0;
-    for (uint32_t i = 0; i < host->members.count; i++)
-        if (host->members.nodes[i] != options->id)
-            host->peer_ids[peer_count++] = host->members.nodes[i];
-    node->id = options->id;
-    node->cluster_name = options->cluster_name;
-    node->cluster = identity;
+    host_node_options(node, &host->spec, identity, options->cluster_name, host->door, host->peer_ids);
     node->client_address = host->client_address;
-    node->peers = host->peer_ids;
-    node->peer_count = peer_count;
     node->clients = host->client_ids;
     node->client_count = host->client_count;
     if (host->keys != NULL)
         node->proofs = proof_sodium_door(host->keys);
     node->allow_ablations = host->adversary != NULL;
-    node->groups = &host->spec;
-    node->group_count = 1;
-    node->groups_max = DIRECTORY_GROUPS_MAX;
     /* Nobody could fill a cluster of one from its peers, and a gateway holds nothing that could be lost: there an empty
      * directory is always a new one. */
-    node->init = peer_count == 0 || options->gateway;
+    node->init = node->peer_count == 0 || options->gateway;
     node->founds = options->init;
     node->checks_members = true;
     /* A node that joins is told the present members, which may be more than those that the tag was computed from. */
@@ -461,7 +477,6 @@ static void fill_node_options(struct real_host *host, uint64_t identity)
                         ? hash_keyed((const uint64_t[2]){0}, options->machine, strlen(options->machine))
                         : node->boot;
     node->seed = host_draw_seed();
-    node->disk = host->door;
     node->log_bytes = log_bytes(host);
     node->memory_bytes = host_memory_limit(options);
     node->wal_segment_bytes = segment_bytes(host, node->log_bytes, node->memory_bytes);
@@ -470,9 +485,6 @@ static void fill_node_options(struct real_host *host, uint64_t identity)
     node->scrub_interval_ns = options->gateway ? 0 : options->scrub_interval_ns;
     node->scrub_rate_bytes = options->scrub_rate_bytes;
     node->request_timeout_ns = options->request_timeout_ns;
-    node->region_make = host_make_heap;
-    node->sparse_region_make = host_make_sparse_heap;
-    node->group_spare_bytes = HOST_GROUP_SPARE_BYTES;
     node->region_free = free_heap;
     node->region_tend = heap_choose_pages;
     bound_memory(node);
@@ -480,7 +492,7 @@ static void fill_node_options(struct real_host *host, uint64_t identity)
     node->crew = host_crew_door(host);
     node->thread_count = node->crew.run != NULL ? options->threads : 1;
     node->now_ns = host->progress_told_ns = clock_monotone_ns();
-    node->wall_ns = clock_wall_ns();
+    node->wall_ns = clock_wall_ns(); /* again, since it belongs to the same instant */
 }
 
 static int check_detector(const struct real_host *host, char *why, size_t why_size)
@@ -500,7 +512,7 @@ static int check_detector(const struct real_host *host, char *why, size_t why_si
     return ERROR_INVALID;
 }
 
-static int check_spec(struct real_host *host, uint64_t identity, char *why, size_t why_size)
+static int check_spec(struct real_host *host, char *why, size_t why_size)
 {
     const struct protocol *protocol = protocol_find(host->options.protocol);
     if (protocol == NULL) {
@@ -508,7 +520,7 @@ static int check_spec(struct real_host *host, uint64_t identity, char *why, size
                  lessons_missing_or("`lockstep protocols` lists them"));
         return ERROR_INVALID;
     }
-    fill_spec(host, protocol, identity);
+    fill_spec(host, protocol);
     int status = check_lease(host, why, why_size);
     if (status == OK)
         status = spec_check(&host->spec, why, why_size);
@@ -541,7 +553,7 @@ int real_host_check_protocol(const char *protocol, uint32_t node_count, bool sig
     for (uint32_t i = 0; i < node_count; i++)
         host->members.nodes[i] = i + 1;
     host->members.count = node_count;
-    int status = check_spec(host, 0, why, why_size);
+    int status = check_spec(host, why, why_size);
     free(host);
     return status;
 }
@@ -643,8 +655,6 @@ int host_make_node(struct real_host *host, char *why, size_t why_size)
         status = check_log(host, why, why_size);
     if (status != OK)
         return status;
-    host->spec.hash_key[0] = hash_mix(identity, 1);
-    host->spec.hash_key[1] = hash_mix(identity, 2);
     fill_node_options(host, identity);
     copied_directory_look(host);
     host_warn_of_little_memory(host);
@@ -678,7 +688,7 @@ int host_make_node(struct real_host *host, char *why, size_t why_size)
 
 int host_check_group(struct real_host *host, char *why, size_t why_size)
 {
-    int status = check_spec(host, cluster_identity(host), why, why_size);
+    int status = check_spec(host, why, why_size);
     if (status != OK)
         return status;
     char stored[IDENTITY_TEXT_MAX];

@@ -38,11 +38,12 @@ struct revival {
     struct tx_history history; /* without a heap, none is kept */
 };
 
-struct group_spec origin_spec(const struct group_origin *origin, uint32_t self)
+/* The specification that a server has for that origin, as far as the meaning of commands depends on it. */
+static struct group_spec origin_spec(const struct group_origin *origin)
 {
     struct group_spec spec = {.group = origin->group,
                               .name = origin->name,
-                              .self = self,
+                              .self = NOBODY,
                               .members = origin->founders,
                               .member_count = origin->founder_count,
                               .k = origin->k,
@@ -86,7 +87,7 @@ struct revival *revival_create(const struct archive_base *base, const struct rev
     struct revival *revival = heap != NULL ? heap_alloc(heap, sizeof *revival) : NULL;
     if (revival != NULL) {
         *revival = (struct revival){.base = *base, .heap = heap, .tables.heap = heap};
-        revival->spec = origin_spec(&revival->base.origin, NOBODY);
+        revival->spec = origin_spec(&revival->base.origin);
         if (memory->command_bytes_max != 0)
             revival->spec.tuning.command_bytes_max = memory->command_bytes_max;
         revival->options = (struct node_options){.id = NOBODY,

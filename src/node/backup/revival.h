@@ -52,8 +52,6 @@ struct revival *revival_salvage(struct node *node, uint32_t group, const struct 
                                 struct heap *heap, struct log_tail *tail);
 /* From now on it notes the transactions over groups that it commits (service/kv/tx/tx_history.h). */
 void revival_keep_history(struct revival *revival, struct heap *heap);
-/* The specification that a server has for that origin, as far as the meaning of commands depends on it. */
-struct group_spec origin_spec(const struct group_origin *origin, uint32_t self);
 
 struct revival_status {
     const struct group_origin *origin;

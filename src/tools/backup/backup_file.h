@@ -1,5 +1,5 @@
-/* An archive (node/backup/archive.h) in a file or a stream, plain or packed (pieces/packed.h). As in moving/, whatever
- * fails in this folder says why and ends the process. */
+/* An archive (node/backup/archive.h) in a file or a stream, plain or packed (pieces/packed.h). Whatever fails in
+ * this folder says why and ends the process (common/moving.h). */
 #ifndef LOCKSTEP_CLI_BACKUP_BACKUP_FILE_H
 #define LOCKSTEP_CLI_BACKUP_BACKUP_FILE_H
 

@@ -6,32 +6,22 @@
 #include <uv.h>
 
 #include "base/array.h"
-#include "base/heap_system.h"
+#include "base/panic.h"
 #include "base/time.h"
 #include "contract/level.h"
-#include "host/real/host_node.h"
 #include "node/backup/backup_rules.h"
 
 /* A transaction that an absent shard lacks may have been decided so long before that shard's state ends. */
 enum { HISTORY_MARGIN_S = 60 };
-
-const struct revival_memory backup_memory = {.region_make = host_make_heap, .region_free = heap_destroy_system};
-static struct revival_memory reading_memory = {.region_make = host_make_heap, .region_free = heap_destroy_system};
-
-void survey_set_command_limit(uint64_t command_bytes_max)
-{
-    reading_memory.command_bytes_max = command_bytes_max;
-}
 
 /* ---- one group's way through a chapter ---- */
 
 struct reading {
     const struct chapter *chapter;
     struct record_cursor cursor;
-    struct span deliveries; /* that are left of the last record */
     uint32_t group;
-    struct revival *revival; /* NULL: the chapter has not come to the group */
-    int64_t saved_ns;        /* the first one */
+    struct reviver reviver;
+    int64_t saved_ns; /* the first one */
     uint64_t told_ns;
 };
 
@@ -40,35 +30,24 @@ static struct reading reading_of(const struct chapter *chapter, uint32_t group)
     return (struct reading){.chapter = chapter, .cursor = chapter->begin, .group = group, .told_ns = uv_hrtime()};
 }
 
-static void require(const struct reading *reading, const char *failure)
-{
-    if (failure != NULL)
-        moving_fail("group %s cannot be restored: %s", revival_status(reading->revival).origin->name, failure);
-}
-
 static void take_record(struct reading *reading, const struct archive_record *record)
 {
-    struct archive_base base;
-    if (record->kind == ARCHIVE_GROUP && archive_base_decode(record->body, &base))
-        moving_require_memory((reading->revival = revival_create(&base, &reading_memory)) != NULL);
-    else if (record->kind == ARCHIVE_STATE)
-        require(reading, revival_load(reading->revival, span_of(record->body.data + 8, record->body.size - 8)));
-    else if (record->kind == ARCHIVE_DELIVERIES)
-        reading->deliveries = record->body;
-    else if (record->kind == ARCHIVE_SAVED)
+    reviver_take(&reading->reviver, record->kind, record->body);
+    if (record->kind == ARCHIVE_SAVED)
         reading->saved_ns = (int64_t)load_u64(record->body.data);
-    if (reading->revival == NULL || uv_hrtime() - reading->told_ns < NS_PER_S)
+    if (reading->reviver.revival == NULL || uv_hrtime() - reading->told_ns < NS_PER_S)
         return;
     uint64_t begin = reading->chapter->begin.at;
-    fprintf(stderr, "group %s: at %" PRIu64 " of %" PRIu64 " MiB\n", revival_status(reading->revival).origin->name,
-            (reading->cursor.at - begin) >> 20, (reading->chapter->end - begin) >> 20);
+    fprintf(stderr, "group %s: at %" PRIu64 " of %" PRIu64 " MiB\n",
+            revival_status(reading->reviver.revival).origin->name, (reading->cursor.at - begin) >> 20,
+            (reading->chapter->end - begin) >> 20);
     reading->told_ns = uv_hrtime();
 }
 
 static bool is_wanted(const struct reading *reading, const struct archive_record *record)
 {
     if (record->kind == ARCHIVE_SAVED)
-        return reading->revival != NULL && reading->saved_ns == 0;
+        return reading->reviver.revival != NULL && reading->saved_ns == 0;
     return record->group == reading->group;
 }
 
@@ -77,13 +56,14 @@ static bool next_delivery(struct reading *reading, struct stream_delivery *out)
     const struct chapter *chapter = reading->chapter;
     struct archive_record record;
     for (struct record_cursor at = reading->cursor;
-         reading->deliveries.size == 0 && chapter_next(chapter, &reading->cursor, &record); at = reading->cursor) {
+         reading->reviver.deliveries.size == 0 && chapter_next(chapter, &reading->cursor, &record);
+         at = reading->cursor) {
         if (!is_wanted(reading, &record))
             continue;
         record.body = chapter->source->body(chapter->source, at);
         take_record(reading, &record);
     }
-    return stream_next(&reading->deliveries, out);
+    return stream_next(&reading->reviver.deliveries, out);
 }
 
 /* ---- candidates ---- */
@@ -111,8 +91,7 @@ static struct candidate *add_candidate(struct candidates *all, uint64_t round, i
     struct candidate *new = array_push(moving_heap(), &all->list, &all->count, &all->capacity);
     moving_require_memory(new != NULL);
     *new = (struct candidate){.round = round, .from_ns = time_ns, .point = {time_ns, .count = 1}};
-    new->point.groups = heap_alloc_zero(moving_heap(), (1 + others) * sizeof *new->point.groups);
-    moving_require_memory(new->point.groups != NULL);
+    new->point.groups = moving_allocate((1 + others) * sizeof *new->point.groups);
     return new;
 }
 
@@ -131,8 +110,7 @@ static void list_groups(struct candidate *candidate, const struct directory *dir
 static void excuse_absent(struct candidate *candidate, const struct revival_status *status)
 {
     struct point *point = &candidate->point;
-    point->lacks = heap_alloc(moving_heap(), status->absent.size / 4 * sizeof *point->lacks);
-    moving_require_memory(point->lacks != NULL);
+    point->lacks = moving_allocate(status->absent.size / 4 * sizeof *point->lacks);
     for (struct point_group *group = point->groups + 1; group < point->groups + point->count; group++) {
         group->is_absent = marker_lists(status->absent, group->group);
         if (group->is_absent)
@@ -241,7 +219,7 @@ static struct revival *survey_group(const struct chapter *chapter, uint32_t grou
     struct reading reading = reading_of(chapter, group);
     struct stream_delivery delivery = {0};
     bool more = next_delivery(&reading, &delivery);
-    struct revival_status status = revival_status(reading.revival);
+    struct revival_status status = revival_status(reading.reviver.revival);
     uint64_t base = status.index;
     uint32_t at = 0, absent_at = 0;
     int64_t time_ns = more && (reading.saved_ns == 0 || delivery.time_ns < reading.saved_ns) ? delivery.time_ns
@@ -256,10 +234,10 @@ static struct revival *survey_group(const struct chapter *chapter, uint32_t grou
         if (group != 0)
             note_absent(all, &absent_at, &status, more ? delivery.time_ns : INT64_MAX);
         if (!more || (delivery.time_ns > until_ns && status.marker.phase != MARKER_OPEN))
-            return reading.revival;
+            return reading.reviver.revival;
         const struct revival_status before = status;
-        require(&reading, revival_apply(reading.revival, &delivery));
-        status = revival_status(reading.revival);
+        reviver_apply(&reading.reviver, &delivery);
+        status = revival_status(reading.reviver.revival);
         time_ns = delivery.time_ns;
         if (marker_is_whole(&status.marker) && status.marker.index >= base && !before.of_ancestor)
             note_whole(all, &at, group, &status.marker, before.slots_end);
@@ -400,13 +378,13 @@ static struct revival *revive(const struct chapter *chapter, uint32_t group, uin
     struct stream_delivery delivery;
     for (;;) {
         bool more = next_delivery(&reading, &delivery) && delivery.index <= index && delivery.time_ns <= until_ns;
-        if (history_ns != INT64_MAX && reading.revival != NULL && (!more || delivery.time_ns >= history_ns)) {
-            revival_keep_history(reading.revival, moving_heap());
+        if (history_ns != INT64_MAX && reading.reviver.revival != NULL && (!more || delivery.time_ns >= history_ns)) {
+            revival_keep_history(reading.reviver.revival, moving_heap());
             history_ns = INT64_MAX;
         }
         if (!more)
-            return reading.revival;
-        require(&reading, revival_apply(reading.revival, &delivery));
+            return reading.reviver.revival;
+        reviver_apply(&reading.reviver, &delivery);
     }
 }
 
@@ -421,6 +399,7 @@ static int64_t history_begin_ns(const struct point *point)
 
 struct revival *survey_revive(const struct chapter *chapter, struct survey *survey, uint32_t place)
 {
+    invariant(place < survey->last.count, "the survey has a point with that group");
     struct point_group *wanted = &survey->last.groups[place];
     if (place == 0 && survey->first != NULL)
         return survey->first;
@@ -435,16 +414,18 @@ struct revival *survey_revive(const struct chapter *chapter, struct survey *surv
     return revival;
 }
 
-struct revival *chapter_revive(const struct chapter *chapter, uint32_t group, int64_t until_ns)
+struct revival *chapters_revive(const struct chapter *chapters, uint32_t count, uint32_t group, int64_t until_ns)
 {
-    struct revival *revival = revive(chapter, group, UINT64_MAX, until_ns, INT64_MAX);
-    if (revival == NULL)
-        return NULL;
-    const struct revival_status status = revival_status(revival);
-    if (status.index == 0 || status.of_ancestor || (status.time_ns == 0 && status.keyspace_ns > until_ns)) {
+    while (count-- > 0) {
+        struct revival *revival = revive(&chapters[count], group, UINT64_MAX, until_ns, INT64_MAX);
+        if (revival == NULL)
+            continue;
+        const struct revival_status status = revival_status(revival);
+        if (status.index > 0 && !status.of_ancestor && (status.time_ns != 0 || status.keyspace_ns <= until_ns)) {
+            revival_give_up_round(revival);
+            return revival;
+        }
         revival_free(revival);
-        return NULL;
     }
-    revival_give_up_round(revival);
-    return revival;
+    return NULL;
 }

@@ -14,12 +14,10 @@
 
 #include "tools/backup/backup_file.h"
 #include "tools/backup/lacks.h"
-#include "node/backup/revival.h"
+#include "tools/backup/reviver.h"
 
 /* A point still stands for this long after the beginning of a round that is no point. */
 enum { POINT_STALE_MS_MAX = MARKER_INTERVAL_MS };
-
-extern const struct revival_memory backup_memory;
 
 struct point_group {
     uint32_t group;
@@ -53,8 +51,6 @@ struct survey {
     struct revival *first; /* at `last`, if it happens to stand there; else NULL */
 };
 
-/* For all that is executed from now on; see revival_memory. */
-void survey_set_command_limit(uint64_t command_bytes_max);
 /* Executes a chapter up to that time, a group at a time. It finds only the whole points. */
 void survey_chapter(const struct chapter *chapter, int64_t until_ns, struct survey *out);
 /* The same, with the partial ones too. */
@@ -67,9 +63,8 @@ int64_t survey_last_time(const struct backup_reader *reader, int64_t before_ns);
  * there is no state of it. At a partial point, the first state that is given of each group has a history of the
  * transactions that may be torn (revival_keep_history). */
 struct revival *survey_revive(const struct chapter *chapter, struct survey *survey, uint32_t place);
-/* The last state of one group up to that time, whether that is a point or not. The caller frees it. NULL: there is
- * none.
- */
-struct revival *chapter_revive(const struct chapter *chapter, uint32_t group, int64_t until_ns);
+/* The last state of one group up to that time, whether that is a point or not, from the last of these chapters that has
+ * one. The caller frees it. NULL: there is none. */
+struct revival *chapters_revive(const struct chapter *chapters, uint32_t count, uint32_t group, int64_t until_ns);
 
 #endif

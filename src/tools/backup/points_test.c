@@ -9,6 +9,7 @@
 
 #include <sys/mman.h>
 
+#include "base/heap_system.h"
 #include "lab/world/world_moments.h"
 #include "protocol/registry.h"
 #include "service/directory/kv_groups.h"

@@ -1,4 +1,4 @@
-/* Messages, memory and temporary files of import and export (moving.h). */
+/* Messages, memory and temporary files of subcommands (moving.h). */
 #include "tools/common/moving.h"
 
 #include <errno.h>

@@ -1,7 +1,7 @@
-/* What `lockstep import` and `lockstep export` share. Neither can go on after an error, so whatever fails in this
- * folder says why and ends the process. */
-#ifndef LOCKSTEP_CLI_MOVING_MOVING_H
-#define LOCKSTEP_CLI_MOVING_MOVING_H
+/* Messages, memory and temporary files for the subcommands that cannot go on after an error, such as `import`, `backup`
+ * and `restore`. Whatever fails here says why and ends the process. */
+#ifndef LOCKSTEP_CLI_COMMON_MOVING_H
+#define LOCKSTEP_CLI_COMMON_MOVING_H
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* The connection of import and export to a cluster (remote.h). */
+/* A subcommand's connection to a cluster (remote.h). */
 #include "tools/common/remote.h"
 
 #include <stdio.h>

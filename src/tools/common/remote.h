@@ -1,6 +1,6 @@
-/* The cluster that data moves to or from: a connection to one of its nodes, made anew while it fails over. */
-#ifndef LOCKSTEP_CLI_MOVING_REMOTE_H
-#define LOCKSTEP_CLI_MOVING_REMOTE_H
+/* The cluster that a subcommand works on: a connection to one of its nodes, made anew while it fails over. */
+#ifndef LOCKSTEP_CLI_COMMON_REMOTE_H
+#define LOCKSTEP_CLI_COMMON_REMOTE_H
 
 #include "admin/cluster.h"
 #include "admin/failover.h"

@@ -1,6 +1,6 @@
 /* Commands in RESP, one behind the other. */
-#ifndef LOCKSTEP_CLI_MOVING_REQUESTS_H
-#define LOCKSTEP_CLI_MOVING_REQUESTS_H
+#ifndef LOCKSTEP_CLI_COMMON_REQUESTS_H
+#define LOCKSTEP_CLI_COMMON_REQUESTS_H
 
 #include "tools/common/moving.h"
 

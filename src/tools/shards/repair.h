@@ -1,4 +1,4 @@
-/* lockstep shard repair (node/node_repair.h). */
+/* lockstep shard repair (node/node_repair.h). It gets the shard's state as rebuild/source.h describes. */
 #ifndef LOCKSTEP_CLI_SHARDS_REPAIR_H
 #define LOCKSTEP_CLI_SHARDS_REPAIR_H
 

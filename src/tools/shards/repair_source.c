@@ -1,6 +1,5 @@
 /* Where a repair gets the shard's state, and the other groups' logs (repair_internal.h). */
-#include "tools/backup/points.h"
-#include "tools/backup/series.h"
+#include "tools/rebuild/sources/saved.h"
 #include "tools/shards/repair_internal.h"
 
 enum { OFFER_CHECKPOINT = 3, OFFER_INDEX }; /* places in the reply to BACKUP.OFFER */
@@ -34,19 +33,6 @@ static bool ask_offer(struct witness *witness, uint32_t group, struct offered *o
     out->index = (uint64_t)answer.items[OFFER_INDEX].integer;
     resp_value_free(&answer);
     return true;
-}
-
-static void require(const struct repair *repair, const char *failure)
-{
-    if (failure != NULL)
-        moving_fail("%s cannot be rebuilt here: %s", repair->shard->name, failure);
-}
-
-static struct revival *create(const struct archive_base *base)
-{
-    struct revival *revival = revival_create(base, &backup_memory);
-    moving_require_memory(revival != NULL);
-    return revival;
 }
 
 /* ---- a surviving copy ---- */
@@ -89,45 +75,47 @@ struct witness *repair_best_copy(struct repair *repair, struct buffer *best_tail
     return best;
 }
 
-static struct revival *fetch_checkpoint(const struct repair *repair, struct witness *source, struct archive_base *base)
+/* Only its first piece tells the sizes of a checkpoint. */
+static void fetch_checkpoint(struct reviver *reviver, struct witness *source, struct archive_base *base)
 {
-    struct revival *revival = base->index == 0 ? create(base) : NULL;
-    for (uint64_t offset = 0; revival == NULL || offset < base->size;) {
+    if (base->index == 0)
+        reviver_begin(reviver, base);
+    for (uint64_t offset = 0; reviver->revival == NULL || offset < base->size;) {
         struct resp_value piece;
         fetch(source, "BACKUP.STATE", (const uint64_t[]){base->origin.group, base->index, offset}, 3, &piece);
         struct span bytes = bytes_of(&piece);
         const uint8_t *head = span_take(&bytes, STATE_PIECE_HEAD_SIZE);
-        require(repair, head == NULL || bytes.size == 0 ? "a piece of its checkpoint is malformed" : NULL);
-        if (revival == NULL) {
+        reviver_require(reviver, head == NULL || bytes.size == 0 ? "a piece of its checkpoint is malformed" : NULL);
+        if (reviver->revival == NULL) {
             base->size = load_u64(head);
             base->table_size = load_u64(head + 8);
-            revival = create(base);
+            reviver_begin(reviver, base);
         }
-        require(repair, revival_load(revival, bytes));
+        reviver_load(reviver, bytes);
         offset += bytes.size;
         resp_value_free(&piece);
     }
-    return revival;
 }
 
-static struct revival *fetch_state(const struct repair *repair, struct witness *source, struct offered offer)
+static struct reviver fetch_state(const struct repair *repair, struct witness *source, struct offered offer)
 {
     uint32_t group = offer.base.origin.group;
-    struct revival *revival = fetch_checkpoint(repair, source, &offer.base);
+    struct reviver reviver = {.repaired = repair->shard->name};
+    fetch_checkpoint(&reviver, source, &offer.base);
     if (group != 0)
-        revival_keep_history(revival, moving_heap());
+        revival_keep_history(reviver.revival, moving_heap());
     for (uint64_t after = offer.base.index; after < offer.index;) {
         struct resp_value piece;
         struct stream_delivery delivery;
         fetch(source, "BACKUP.LOG", (const uint64_t[]){group, after, offer.index}, 3, &piece);
-        require(repair, piece.size == 0 ? "its log has a gap" : NULL);
+        reviver_require(&reviver, piece.size == 0 ? "its log has a gap" : NULL);
         for (struct span rest = bytes_of(&piece); rest.size > 0; after = delivery.last) {
-            require(repair, stream_next(&rest, &delivery) ? NULL : "a piece of its log is malformed");
-            require(repair, revival_apply(revival, &delivery));
+            reviver_require(&reviver, stream_next(&rest, &delivery) ? NULL : "a piece of its log is malformed");
+            reviver_apply(&reviver, &delivery);
         }
         resp_value_free(&piece);
     }
-    return revival;
+    return reviver;
 }
 
 struct revival *repair_revive_copy(struct repair *repair, struct witness *source, struct span tail)
@@ -135,9 +123,9 @@ struct revival *repair_revive_copy(struct repair *repair, struct witness *source
     struct offered offer;
     if (!ask_offer(source, repair->shard->number, &offer) || offer.index != source->copy.index)
         moving_fail("the copy of node %u has changed meanwhile; repeat the command", source->id);
-    struct revival *revival = fetch_state(repair, source, offer);
-    require(repair, repair_apply_tail(revival, tail));
-    return revival;
+    struct reviver reviver = fetch_state(repair, source, offer);
+    reviver_require(&reviver, repair_apply_tail(reviver.revival, tail));
+    return reviver.revival;
 }
 
 /* ---- a backup, or nothing ---- */
@@ -150,40 +138,16 @@ static struct witness *find_default(struct repair *repair, struct offered *out)
     moving_fail("no node that answers has a copy of the group default");
 }
 
-/* A backup that went on while the shard was down may have its last state in an earlier chapter. */
-static struct revival *revive_from_file(const struct repair *repair, const struct backup_paths *paths,
-                                        const struct secret *secret, uint64_t cluster)
-{
-    struct backup_reader reader;
-    struct revival *revival = NULL;
-    bool has_saves = backup_try_read(&reader, paths, secret);
-    if (reader.damaged)
-        moving_warn("%s %s; what follows that is left out", reader.name, reader.damage);
-    if (has_saves && reader.saved.cluster != cluster)
-        moving_fail("%s is the backup of another cluster", reader.name);
-    for (uint32_t place = reader.chapter_count; revival == NULL && place > 0; place--)
-        revival = chapter_revive(&reader.chapters[place - 1], repair->shard->number, INT64_MAX);
-    backup_read_end(&reader);
-    return revival;
-}
-
 struct revival *repair_revive_backup(struct repair *repair, char **arguments, int count, struct secret *secret)
 {
-    const struct backup_paths paths = backup_paths_of(arguments, count, secret);
-    const struct series *series = series_open(&paths, true, 0);
+    struct saved saved;
     struct offered offer;
+    saved_open(&saved, arguments, count, secret);
     (void)find_default(repair, &offer);
-    uint64_t cluster = offer.base.origin.cluster;
     secret_read(secret);
-    struct revival *revival = series == NULL ? revive_from_file(repair, &paths, secret, cluster) : NULL;
-    struct backup_paths files = {0};
-    for (uint32_t place = series != NULL ? series->count : 0; revival == NULL && place > 0; place--) {
-        series_paths(series, series->times[place - 1], &files);
-        revival = revive_from_file(repair, &files, secret, cluster);
-    }
-    series_paths_free(&files);
+    struct revival *revival = saved_last_state(&saved, offer.base.origin.cluster, repair->shard->number);
     if (revival == NULL)
-        moving_fail("%s has no state of %s", paths.list[0], repair->shard->name);
+        moving_fail("%s has no state of %s", saved.paths.list[0], repair->shard->name);
     revival_keep_history(revival, moving_heap());
     return revival;
 }
@@ -192,7 +156,7 @@ struct revival *repair_revive_default(struct repair *repair)
 {
     struct offered offer;
     struct witness *source = find_default(repair, &offer);
-    return fetch_state(repair, source, offer);
+    return fetch_state(repair, source, offer).revival;
 }
 
 /* ---- the other groups ---- */

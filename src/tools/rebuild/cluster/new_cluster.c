@@ -9,10 +9,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
-#include "tools/rebuild/cluster/partial_report.h"
-#include "tools/rebuild/cluster/settlement.h"
-#include "tools/up/up_data.h"
-#include "tools/words.h"
+#include "base/panic.h"
 #include "host/real/clock.h"
 #include "host/real/durable.h"
 #include "host/real/host_internal.h"
@@ -23,6 +20,10 @@
 #include "service/directory/directory_shards.h"
 #include "service/names/names.h"
 #include "service/registry.h"
+#include "tools/rebuild/cluster/partial_report.h"
+#include "tools/rebuild/cluster/settlement.h"
+#include "tools/up/up_data.h"
+#include "tools/words.h"
 
 enum { WHY_SIZE = 512, SHARD_COPIES_MIN = 3 };
 
@@ -89,7 +90,7 @@ void new_cluster_begin(const struct new_cluster_wish *wish)
         moving_fail("--protocol %s: %s", wish->protocol,
                     protocol == NULL && strcmp(wish->protocol, "pbft") == 0 ? lessons_missing()
                                                                             : "expected raft, paxos or pbft");
-    survey_set_command_limit(wish->former_command_bytes_max);
+    reviver_set_command_limit(wish->former_command_bytes_max);
     if (up_data_is_unfinished(wish->data))
         moving_fail("%s " UP_UNFINISHED_TEXT, wish->data);
     require_empty(wish->data);
@@ -107,6 +108,7 @@ void new_cluster_begin(const struct new_cluster_wish *wish)
 void new_cluster_path(char out[PATH_MAX], const char *kind, uint32_t number)
 {
     char name[32];
+    invariant(unfinished[0] != '\0', "new_cluster_begin has made the directory for unfinished work");
     snprintf(name, sizeof name, "%s-%" PRIu32, kind, number);
     join_path(out, unfinished, name);
 }
@@ -251,17 +253,16 @@ static bool counts_on(const struct directory_group *group)
 static void refound_empty(struct new_cluster *cluster, const struct directory_group *group)
 {
     const struct group_origin *first = revival_status(cluster->first).origin;
-    struct archive_base base = {.origin = {.tag = first->tag,
-                                           .birth_level = first->birth_level,
-                                           .group = group->number,
-                                           .k = group->k,
-                                           .founder_count = group->member_count,
-                                           .protocol = protocol_find(group->protocol),
-                                           .service = service_find(group->service)}};
-    memcpy(base.origin.founders, group->members, sizeof base.origin.founders);
-    memcpy(base.origin.name, group->name, sizeof base.origin.name);
-    struct revival *revival = revival_create(&base, &backup_memory);
-    moving_require_memory(revival != NULL);
+    struct group_origin origin = {.tag = first->tag,
+                                  .birth_level = first->birth_level,
+                                  .group = group->number,
+                                  .k = group->k,
+                                  .founder_count = group->member_count,
+                                  .protocol = protocol_find(group->protocol),
+                                  .service = service_find(group->service)};
+    memcpy(origin.founders, group->members, sizeof origin.founders);
+    memcpy(origin.name, group->name, sizeof origin.name);
+    struct revival *revival = reviver_empty(&origin);
     refound(cluster, group, revival);
     revival_free(revival);
 }
@@ -378,8 +379,9 @@ static void require_protocol_for_shards(const struct new_cluster *cluster)
                     cluster->refounding.protocol->name);
 }
 
-static void lay_out(struct new_cluster *cluster, const struct new_cluster_wish *wish, const struct revival *first)
+static void lay_out(struct new_cluster *cluster, const struct new_cluster_wish *wish, bool at_one_point)
 {
+    const struct revival *first = cluster->first;
     struct revival_status status = revival_status(first);
     struct roster former;
     char why[WHY_SIZE];
@@ -393,7 +395,7 @@ static void lay_out(struct new_cluster *cluster, const struct new_cluster_wish *
         .tag = status.origin->tag,
         .birth_level = status.origin->birth_level,
         .wall_ns = clock_wall_ns(),
-        .at_one_point = wish->at_one_point,
+        .at_one_point = at_one_point,
         .commits.heap = moving_heap(),
         .histories = {.clues.heap = moving_heap(), .periods.heap = moving_heap()}};
     directory_init(&cluster->refounding.directory, moving_heap());
@@ -462,23 +464,25 @@ static void finish(const struct new_cluster *cluster, const char *data)
                words_for_shell(data, quoted, sizeof quoted), cluster->count, cluster->refounding.protocol->name);
 }
 
-bool new_cluster_write(const struct new_cluster_wish *wish, struct revival *first, const struct group_source *source)
+bool new_cluster_write(const struct new_cluster_wish *wish, const struct group_source *source)
 {
+    struct revival *first = source->first;
+    invariant(revival_status(first).origin->group == 0, "a source begins with the group default");
     struct new_cluster cluster = {.first = first};
     struct directory_group own = {.name = "default", .service = "kv"};
-    lay_out(&cluster, wish, first);
+    lay_out(&cluster, wish, source->at_one_point);
     moving_require_memory(revival_note_commits(first, &cluster.refounding));
     end_splits(&cluster.refounding.directory, source);
     directory_init(&cluster.former, moving_heap());
     moving_require_memory(directory_copy(&cluster.former, &cluster.refounding.directory));
-    if (wish->at_one_point)
+    if (source->at_one_point)
         write_groups_of_point(&cluster, source);
     else if (!write_settled_groups(&cluster, source))
         return false;
     if (cluster.refounding.directory.shard_count > 0)
         require_protocol_for_shards(&cluster);
-    if (wish->later_names != NULL)
-        write_group(&cluster, add_later_names(&cluster, wish->later_names), wish->later_names_state);
+    if (source->later_names != NULL)
+        write_group(&cluster, add_later_names(&cluster, source->later_names), source->later_names_state);
     snprintf(own.protocol, sizeof own.protocol, "%s", cluster.refounding.protocol->name);
     write_group(&cluster, &own, first); /* last, for its state holds the others' members */
     write_remaining_groups(&cluster);

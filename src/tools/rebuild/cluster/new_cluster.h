@@ -5,18 +5,14 @@
 #include <dirent.h>
 #include <limits.h>
 
-#include "tools/backup/points.h"
+#include "tools/rebuild/source.h"
 #include "tools/option.h"
 
 struct new_cluster_wish {
     const char *data;
     uint32_t nodes;          /* 0: as many as the former had */
     const char *protocol;    /* NULL: the former's */
-    bool at_one_point;       /* the groups' states are those of one instant */
     struct span predecessor; /* the text of that file (predecessor.h); empty: the former cluster is left alone */
-    /* Of a name service that the former cluster has created after these states; NULL: none is known. */
-    const struct group_origin *later_names;
-    struct revival *later_names_state; /* which is freed after use; NULL: it begins empty */
     /* As command_bytes_max in revival_memory. */
     uint64_t former_command_bytes_max;
 };
@@ -41,27 +37,8 @@ void new_cluster_begin(const struct new_cluster_wish *wish);
 void new_cluster_path(char out[PATH_MAX], const char *kind, uint32_t number);
 struct disk *new_cluster_disk(const char *path);
 
-struct group_source {
-    void *context;
-    /* Gives the state of a group with a stream, which is freed after use; NULL: it begins empty. It is asked again for
-     * a group whose state revival_put_aside has freed. */
-    struct revival *(*state_of)(void *context, const struct directory_group *group);
-    /* Whether the split for which that shard is reserved must be finished. Without this function all are undone. */
-    bool (*has_taken_slots)(void *context, const struct directory_group *heir);
-
-    /* The rest may be left out. These are further states of shards, which may have slots that no listed shard has.
-     * They stay in memory. `other_state` gives NULL for a place that has none; `is_spare` is as in struct shard_claim.
-     */
-    uint32_t other_count;
-    struct revival *(*other_state)(void *context, uint32_t place, const struct directory *directory, bool *is_spare);
-    /* These two may end the program. The shard of that name is to get that state; or those slots without their keys. */
-    void (*take_other)(void *context, uint32_t place, const char *name);
-    void (*give_up_slots)(void *context, const char *slots, const char *name);
-    /* When states that are not of one instant have all been read, and none has been written. */
-    bool (*accepts)(void *context, struct histories *histories, struct directory *former);
-};
 /* False: the source does not accept its states. They are unchanged, and nothing has been written. */
-bool new_cluster_write(const struct new_cluster_wish *wish, struct revival *first, const struct group_source *source);
+bool new_cluster_write(const struct new_cluster_wish *wish, const struct group_source *source);
 
 void join_path(char out[PATH_MAX], const char *directory, const char *name);
 /* As readdir, but an error ends the program instead of the list. */

@@ -70,7 +70,7 @@ static void warn_of_empty(const struct copies *copies, const struct directory *d
     }
 }
 
-struct revival *copies_choose_first(struct copies *copies)
+static struct revival *choose_first(struct copies *copies)
 {
     const struct salvaged_copy *best = salvage_of_group(&copies->salvage, 0);
     if (best == NULL)
@@ -148,6 +148,13 @@ static bool accepts(void *context, struct histories *histories, struct directory
 
 struct group_source copies_source(struct copies *copies)
 {
-    return (struct group_source){copies,      state_of,   has_taken_slots, copies->salvage.count,
-                                 other_state, take_other, give_up_slots,   accepts};
+    return (struct group_source){.first = choose_first(copies),
+                                 .context = copies,
+                                 .state_of = state_of,
+                                 .has_taken_slots = has_taken_slots,
+                                 .other_count = copies->salvage.count,
+                                 .other_state = other_state,
+                                 .take_other = take_other,
+                                 .give_up_slots = give_up_slots,
+                                 .accepts = accepts};
 }

@@ -3,7 +3,7 @@
 #ifndef LOCKSTEP_CLI_BACKUP_COPIES_H
 #define LOCKSTEP_CLI_BACKUP_COPIES_H
 
-#include "tools/rebuild/cluster/new_cluster.h"
+#include "tools/rebuild/source.h"
 #include "node/backup/salvage.h"
 
 struct copies {
@@ -16,10 +16,8 @@ struct copies {
 
 /* Executes the logs of all groups of those nodes. Their `paths` are borrowed. */
 void copies_add(struct copies *copies, struct node *const *nodes, char *const *paths, uint32_t count);
-/* The copy of `default`. Ends the program if there is none. */
-struct revival *copies_choose_first(struct copies *copies);
-/* For the other groups. It ends the program if one of them has no copy and is not named in `empty`. It
- * accepts the copies if they make one whole state (wholeness.h), or with `may_tear`. */
+/* The ends of the copies. It ends the program if a group has no copy and is not named in `empty`, which `default`
+ * cannot be. It accepts the copies if they make one whole state (wholeness.h), or with `may_tear`. */
 struct group_source copies_source(struct copies *copies);
 
 #endif

@@ -169,9 +169,7 @@ static void add_kept(struct copy_chapter *self, struct node *node)
 static struct copy_chapter *chapter_make(struct node *const *nodes, uint32_t count, const struct salvage *salvage,
                                          bool in_file)
 {
-    struct copy_chapter *copies = heap_alloc(moving_heap(), sizeof *copies);
-    moving_require_memory(copies != NULL);
-    /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): without memory, that call has ended the program */
+    struct copy_chapter *copies = moving_allocate(sizeof *copies);
     *copies = (struct copy_chapter){{head_at, body_at}, .chapter.source = &copies->source, .body.heap = moving_heap()};
     if (in_file)
         add_kept(copies, nodes[0]);
@@ -195,12 +193,12 @@ void copy_chapter_free(struct chapter *chapter)
 
 /* ---- points ---- */
 
-void copied_point_free(struct copied_point *point)
+void copied_point_free(struct chosen_point *point)
 {
     survey_free(&point->survey);
     if (point->chapter != NULL)
         copy_chapter_free(point->chapter);
-    *point = (struct copied_point){0};
+    *point = (struct chosen_point){0};
 }
 
 /* A standby's file has only what was committed, so an index tells its age. A time may be a guess. */
@@ -214,7 +212,7 @@ static bool is_later(const struct point *found, const struct point *best, bool i
 /* Where a group's copy is missing or begins too late, the first group's log may still reach back to before that group
  * was created, however long ago that was. Only a standby that never had a later point may go back there: it has merely
  * not caught up with the new group. Only standbys write the file, but one that has lost it may write another. */
-static bool is_outdated(struct copied_point *point, struct node *const *nodes, uint32_t count, bool in_file)
+static bool is_outdated(struct chosen_point *point, struct node *const *nodes, uint32_t count, bool in_file)
 {
     if (point->survey.last.count == 0 || !point->survey.precedes_group)
         return false;
@@ -229,11 +227,11 @@ static bool is_outdated(struct copied_point *point, struct node *const *nodes, u
 }
 
 /* Replaces `best` if those nodes have a later point in their streams, or else the one node in its file. */
-static void look_for_point(struct copied_point *best, struct node *const *nodes, uint32_t count,
+static void look_for_point(struct chosen_point *best, struct node *const *nodes, uint32_t count,
                            const struct salvage *salvage, bool in_file)
 {
     struct copy_chapter *copies = chapter_make(nodes, count, salvage, in_file);
-    struct copied_point found = {.chapter = &copies->chapter};
+    struct chosen_point found = {.chapter = &copies->chapter};
     bool has_deliveries = copies->chapter.saved_ns != 0;
     if (copies->count > 0 && copies->records[0].group == 0) {
         if (!has_deliveries) /* checkpoints bear no time, and the survey needs one */
@@ -251,10 +249,10 @@ static void look_for_point(struct copied_point *best, struct node *const *nodes,
     *best = found;
 }
 
-bool copied_point_find(struct copied_point *out, struct node *const *nodes, uint32_t count,
+bool copied_point_find(struct chosen_point *out, struct node *const *nodes, uint32_t count,
                        const struct salvage *salvage)
 {
-    *out = (struct copied_point){0};
+    *out = (struct chosen_point){0};
     look_for_point(out, nodes, count, salvage, false);
     /* The chosen copy of one group may begin later than that of another ends. */
     bool tries_each = out->chapter == NULL && count > 1;

@@ -16,6 +16,7 @@
  * also hand shards to each other:
  *
  *     SHARE   once all has healed, the site has as many copies of each shard as were asked for, and no more */
+#include "base/heap_system.h"
 #include "base/key_slot.h"
 #include "base/panic.h"
 #include "lab/world/sites/reshaping.h"
@@ -179,7 +180,7 @@ static void judge_writes(struct world *world, const struct promoted *new)
 
 /* Each group's state at the point is made. Groups with prefixes are dropped with their keys, so those are not judged.
  */
-static void promote(struct world *world, struct copied_point *point)
+static void promote(struct world *world, struct chosen_point *point)
 {
     struct promoted new = {
         .refounding = {.at_one_point = true, .commits.heap = heap, .rules_off = world->options.rules_off},
@@ -202,7 +203,7 @@ static void promote(struct world *world, struct copied_point *point)
 
 /* ---- the point ---- */
 
-static bool is_in_file(const struct copied_point *point)
+static bool is_in_file(const struct chosen_point *point)
 {
     return ((struct copy_chapter *)point->chapter->source)->records[0].kept;
 }
@@ -210,7 +211,7 @@ static bool is_in_file(const struct copied_point *point)
 /* Its time, or 0. */
 static int64_t find_point(struct world *world, struct node *node)
 {
-    struct copied_point point;
+    struct chosen_point point;
     if (!copied_point_find(&point, &node, 1, NULL))
         return 0;
     struct backup_offer offer;
@@ -417,7 +418,7 @@ static bool site_is_up(const struct world *world)
 static int64_t find_site_point(struct world *world)
 {
     struct site_copies *site = site_copies_create(tmpfile());
-    struct copied_point point;
+    struct chosen_point point;
     int64_t time_ns = 0;
     bool has_files = false;
     for (uint32_t place = VOTERS; place < world->node_count; place++) {
@@ -693,7 +694,7 @@ static void carry_only(struct world *world, struct line *line)
 /* The streams still have the points from before that group was created. */
 static void judge_point_after_drop(struct node *standby)
 {
-    struct copied_point point;
+    struct chosen_point point;
     assert_true(has_file(standby) && node_directory(standby)->count == 1);
     assert_true(copied_point_find(&point, &standby, 1, NULL));
     point.survey.first = survey_revive(point.chapter, &point.survey, 0);
@@ -741,7 +742,7 @@ static void drop_without_rounds(struct world *world)
 static void drop_and_lose_file(struct world *world)
 {
     struct process *standby = &world->processes[STANDBY - 1];
-    struct copied_point point;
+    struct chosen_point point;
     if (world->now_ns < 17 * NS_PER_S) {
         drop_without_rounds(world);
     } else if (run.again_ns < 17 * NS_PER_S) {
@@ -827,7 +828,7 @@ static void scrubbing_misses_the_file_until_there_is_a_later_point(void **state)
 static void create_group_without_node(struct world *world)
 {
     struct node *lacking = world->processes[0].node, *member = world->processes[2].node;
-    struct copied_point point;
+    struct chosen_point point;
     sites.keeps_lines = true;
     if (world->now_ns < run.again_ns + NS_PER_S)
         return;
@@ -905,7 +906,7 @@ static void a_quiet_group_does_not_end_at_its_last_write(void **state)
 static void judge_point_of_voters(const struct survivors *survivors)
 {
     struct node *const nodes[] = {survivors->salvage.list[0].node, survivors->salvage.list[1].node};
-    struct copied_point point;
+    struct chosen_point point;
     heap = survivors->heap;
     assert_true(copied_point_find(&point, nodes, 2, &survivors->salvage));
     point.survey.first = survey_revive(point.chapter, &point.survey, 0);

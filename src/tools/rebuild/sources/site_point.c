@@ -67,8 +67,7 @@ static void require_file(bool done)
 
 /* A copy is executed while it is stored, since only that shows which rounds are whole. */
 struct execution {
-    struct revival *revival;
-    uint64_t base;
+    struct reviver reviver;
     struct whole_round open;
     /* From which `open` has its needs: the version of the directory plus one, and a digest of the absent shards. */
     uint64_t needs_version;
@@ -97,24 +96,18 @@ static void note_needs(struct site_copies *site, struct execution *run, const st
 /* While a round is open, the directory is that of its marker. */
 static void note_marker(struct site_copies *site, struct execution *run, struct stored_copy *copy)
 {
-    const struct revival_status status = revival_status(run->revival);
+    const struct revival_status status = revival_status(run->reviver.revival);
     copy->index = status.index;
     if (status.marker.phase == MARKER_OPEN && !status.of_ancestor) {
         run->open.round = status.marker.round;
         if (copy->group == 0)
             note_needs(site, run, &status);
     } else if (run->open.round == status.marker.round && marker_is_whole(&status.marker)) {
-        if (status.marker.index >= run->base)
+        if (status.marker.index >= run->reviver.base_index)
             moving_require_memory(
                 array_append(moving_heap(), &copy->rounds, &copy->round_count, &copy->round_capacity, run->open));
         run->open.round = 0;
     }
-}
-
-static void require_executed(const struct execution *run, const char *failure)
-{
-    if (failure != NULL)
-        moving_fail("group %s cannot be restored: %s", revival_status(run->revival).origin->name, failure);
 }
 
 static void execute(struct site_copies *site, struct execution *run, enum archive_kind kind, struct span body)
@@ -123,11 +116,11 @@ static void execute(struct site_copies *site, struct execution *run, enum archiv
     struct stream_delivery delivery;
     copy->record_count++;
     if (kind == ARCHIVE_STATE)
-        require_executed(run, revival_load(run->revival, span_of(body.data + 8, body.size - 8)));
+        reviver_take(&run->reviver, kind, body);
     while (kind == ARCHIVE_DELIVERIES && stream_next(&body, &delivery)) {
         if (copy->time_ns == 0) /* the checkpoint may lie right behind a marker */
             note_marker(site, run, copy);
-        require_executed(run, revival_apply(run->revival, &delivery));
+        reviver_apply(&run->reviver, &delivery);
         copy->time_ns = delivery.time_ns;
         note_marker(site, run, copy);
     }
@@ -135,14 +128,11 @@ static void execute(struct site_copies *site, struct execution *run, enum archiv
 
 static void begin_copy(struct site_copies *site, struct execution *run, struct span body)
 {
-    struct archive_base base;
-    if (!archive_base_decode(body, &base))
-        moving_fail("this build does not know the level, protocol or service of a group; use the cluster's");
-    revival_free(run->revival);
-    *run = (struct execution){revival_create(&base, &backup_memory), .base = base.index};
-    const struct stored_copy copy = {base.origin.group, site->record_count, .index = base.index};
-    moving_require_memory(run->revival != NULL &&
-                          array_append(moving_heap(), &site->copies, &site->copy_count, &site->copy_capacity, copy));
+    reviver_take(&run->reviver, ARCHIVE_GROUP, body);
+    *run = (struct execution){.reviver = run->reviver};
+    const struct stored_copy copy = {revival_status(run->reviver.revival).origin->group, site->record_count,
+                                     .index = run->reviver.base_index};
+    moving_require_memory(array_append(moving_heap(), &site->copies, &site->copy_count, &site->copy_capacity, copy));
 }
 
 static void store_chapter(struct site_copies *site, struct chapter *chapter)
@@ -153,7 +143,7 @@ static void store_chapter(struct site_copies *site, struct chapter *chapter)
         struct span body = chapter->source->body(chapter->source, at);
         if (record.kind == ARCHIVE_GROUP)
             begin_copy(site, &run, body);
-        if (run.revival == NULL)
+        if (run.reviver.revival == NULL)
             continue;
         const struct stored_record stored = {record.kind, record.group, site->file_size, body.size};
         moving_require_memory(
@@ -162,7 +152,7 @@ static void store_chapter(struct site_copies *site, struct chapter *chapter)
         site->file_size += body.size;
         execute(site, &run, record.kind, body);
     }
-    revival_free(run.revival);
+    revival_free(run.reviver.revival);
     copy_chapter_free(chapter);
 }
 
@@ -314,9 +304,9 @@ static const struct whole_round *latest_covered(const struct site_copies *site, 
 
 /* Where a shard's copies are missing, the first group's log may still reach back to before that shard was created. Only
  * a site that never had a later point may go back there. */
-static bool survey_gives_point(struct site_copies *site, uint64_t round, struct copied_point *out)
+static bool survey_gives_point(struct site_copies *site, uint64_t round, struct chosen_point *out)
 {
-    *out = (struct copied_point){.chapter = &site->chapter};
+    *out = (struct chosen_point){.chapter = &site->chapter};
     (site->takes_partial ? survey_with_partial : survey_chapter)(&site->chapter, INT64_MAX, &out->survey);
     bool is_outdated = out->survey.precedes_group && site->point_round > out->survey.round;
     if (out->survey.last.count > 0 && out->survey.round >= round && !is_outdated)
@@ -326,7 +316,7 @@ static bool survey_gives_point(struct site_copies *site, uint64_t round, struct 
 }
 
 /* A round that is whole in all groups is still no point if it falls into the end of a split. */
-bool site_point_find(struct site_copies *site, bool takes_partial, struct copied_point *out)
+bool site_point_find(struct site_copies *site, bool takes_partial, struct chosen_point *out)
 {
     site->takes_partial = takes_partial;
     for (const struct whole_round *at = latest_covered(site, UINT64_MAX); at != NULL;

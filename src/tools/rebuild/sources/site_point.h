@@ -18,9 +18,9 @@ void site_copies_free(struct site_copies *site);
 /* Adds the streams of a replica, and the file with its point. The node is not needed afterwards. */
 void site_copies_add(struct site_copies *site, struct node *node);
 
-/* With `takes_partial` the point may lack shards that were down (points.h). False: there is none. The chapter belongs
- * to `site`, and the caller frees only the survey. */
-bool site_point_find(struct site_copies *site, bool takes_partial, struct copied_point *out);
+/* With `takes_partial` the point may lack shards that were down (backup/points.h). False: there is none. The chapter
+ * belongs to `site`, and the caller frees only the survey. */
+bool site_point_find(struct site_copies *site, bool takes_partial, struct chosen_point *out);
 /* Is the last round that the site has a partial one? */
 bool site_has_later_partial_point(struct site_copies *site);
 /* Calls `found` for each group of which the site has no copy (`until_ns` is 0), or only one that ends some seconds

@@ -11,7 +11,7 @@
 #include "base/hash.h"
 #include "base/sha256.h"
 #include "host/real/clock.h"
-#include "host/real/host_internal.h"
+#include "host/real/host_node.h"
 #include "proto/etcd_snapshot.h"
 #include "protocol/registry.h"
 #include "service/directory/kv_groups.h"
@@ -98,14 +98,7 @@ static void load_records(struct loading *loading, struct span records, enum etcd
     }
 }
 
-static struct revival *revive_empty(const struct group_origin *origin)
-{
-    struct revival *revival = revival_create(&(struct archive_base){.origin = *origin}, &backup_memory);
-    moving_require_memory(revival != NULL);
-    return revival;
-}
-
-static void restore(struct loading *loading, struct span file, struct new_cluster_wish *wish)
+static void restore(struct loading *loading, struct span file, const struct new_cluster_wish *wish)
 {
     uint32_t members = load_u32(file.data + ETCD_SNAPSHOT_MAGIC_SIZE);
     uint64_t tag = host_draw_seed();
@@ -127,18 +120,19 @@ static void restore(struct loading *loading, struct span file, struct new_cluste
 
     loading->revision = (int64_t)load_u64(file.data + ETCD_SNAPSHOT_MAGIC_SIZE + 4);
     moving_say("restoring etcd's keys as of revision %" PRId64, loading->revision);
-    loading->names = revive_empty(&names);
+    loading->names = reviver_empty(&names);
     struct span records = span_of(file.data + ETCD_SNAPSHOT_HEAD_SIZE,
                                   file.size - ETCD_SNAPSHOT_HEAD_SIZE - SHA256_SIZE);
     load_records(loading, records, ETCD_SNAPSHOT_LEASES);
     load_records(loading, records, ETCD_SNAPSHOT_KEYS);
-    wish->later_names = &names;
-    wish->later_names_state = loading->names;
-    (void)new_cluster_write(wish, revive_empty(&first), &(struct group_source){0});
+    (void)new_cluster_write(wish, &(struct group_source){.first = reviver_empty(&first),
+                                                         .at_one_point = true,
+                                                         .later_names = &names,
+                                                         .later_names_state = loading->names});
     moving_say("A snapshot has no users, so create them again.");
 }
 
-bool snapshot_restore(const char *path, struct new_cluster_wish *wish, bool names_time)
+bool snapshot_restore(const char *path, const struct new_cluster_wish *wish, bool names_time)
 {
     static const uint8_t bolt_magic[] = {0xed, 0xda, 0x0c, 0xed}; /* behind the header of a database's first page */
     struct span file = map_file(path);

@@ -5,6 +5,6 @@
 #include "tools/rebuild/cluster/new_cluster.h"
 
 /* False, and nothing was done: that is no such file. One of etcd itself ends the process. */
-bool snapshot_restore(const char *path, struct new_cluster_wish *wish, bool names_time);
+bool snapshot_restore(const char *path, const struct new_cluster_wish *wish, bool names_time);
 
 #endif
