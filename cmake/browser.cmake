@@ -19,6 +19,7 @@ file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/include/lua5.1-deb-multiarch.h CONTE
 # runs.
 string(JOIN "|" left_out
   "^src/front/dns/"
+  "^lab/world/clients/dns_client\\.c"
   "^src/service/kv/script/script_(machine|stack|hooks)\\.c"
   "^lab/own/c/"
   "^lab/(replay|cli/lessons)/"

@@ -211,7 +211,8 @@ def complaints_about(root, path):
             yield f"{place}: {floor} must not include {match[2]}, because {target_floor} stands above it"
         elif alone and target not in ALONE[alone] and not stranger_of(target, ALONE[alone]):
             yield f"{place}: {alone} must not include {match[2]}, but only {', '.join(ALONE[alone])}"
-        elif stranger_of(target, FRONTS[1:]) and HEIGHT[floor] > HEIGHT[target_floor]:
+        elif (stranger_of(target, FRONTS[1:]) and HEIGHT[floor] > HEIGHT[target_floor]
+              and path != f"lab/world/clients/{target.split('/')[1]}_client.c"):
             yield f"{place}: {floor} must not include {match[2]}: it knows that front by the list of fronts alone"
         if why := node_complaint(root, path, target):
             yield f"{place}: {why}"
@@ -243,6 +244,7 @@ def self_test():
             "service/kv/kv.c": "int a = LEVEL_SHARDS;\n",
             "base/a_test.c": '#include "testing/t.h"\n',
             "lessons/pbft/pbft_exhibit.c": '#include "lab/l.h"\n',
+            "lab/world/clients/pigeon_client.c": '#include "front/pigeon/p.h"\n',
             "lab/m.c": '#include "lib/check/c.h"\n',
             "lib/check/d.c": '#include "lib/check/c.h"\n#include "base/a.h"\n'}
     bad = [
@@ -264,6 +266,7 @@ def self_test():
         {"front/pigeon/p.c": '#include "front/resp/f.h"\n'},
         {"front/resp/f.c": '#include "front/pigeon/p.h"\n'},
         {"host/real/r.c": '#include "front/pigeon/p.h"\n'},
+        {"lab/world/clients/dns_client.c": '#include "front/pigeon/p.h"\n'},
         {"node/kernel/k.c": '#include "node/speech/speech.h"\n'},
         {"node/kernel/k.c": "void *state = node->parts[PART_speech];\n"},
         {"node/backup/b.c": "void *state = member->parts[PART_speech];\n"},

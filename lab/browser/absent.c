@@ -4,6 +4,7 @@
 #include "access/front_kind.h"
 #include "lab/browser/host.h"
 #include "lab/own/own_internal.h"
+#include "lab/world/clients/front_client.h"
 #include "service/kv/script/script_machine.h"
 #include "tools/cli.h"
 #include "tools/installed.h"

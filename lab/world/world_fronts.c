@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/panic.h"
+#include "lab/world/clients/front_client.h"
 #include "lab/world/workload/workload.h"
 
 /* The simulator's own clients speak RESP. */

@@ -12,8 +12,8 @@
  *     next_resumed, next_ready,       for what may be read again, and for what is to be sent
  *     next_datagram, next_inquiry
  *
- * To add a front, give it a folder in src/ that defines NAME_front_kind and NAME_front_client, and a line in
- * host/fronts/front_list.h. */
+ * To add a front, give it a folder in src/front/ that defines NAME_front_kind, a line in host/fronts/front_list.h, and
+ * a client for the simulator in lab/world/clients/. */
 #ifndef LOCKSTEP_ACCESS_FRONT_KIND_H
 #define LOCKSTEP_ACCESS_FRONT_KIND_H
 
@@ -181,27 +181,6 @@ struct front_kind {
     bool (*next_inquiry)(void *front, struct inquiry *out);
     /* The bytes are borrowed for the call. None: that address cannot be reached, or has closed the connection. */
     void (*inquiry_reply)(void *front, uint32_t place, struct span bytes);
-};
-
-/* ---- its client in the simulator ---- */
-
-/* One request in words, as a scenario writes it. It has a connection or a datagram to itself. */
-struct front_request {
-    const struct span *words;
-    uint32_t word_count;
-    bool datagram;
-    uint64_t number;           /* differs between the requests of one client */
-    const char *const *values; /* of the front's options */
-};
-
-struct front_client {
-    /* Options that are different in the simulator unless a run sets them, as in world_options.fronts; may be NULL. */
-    const char *options;
-    /* Appends what the client sends. False: the words are no request of this protocol. */
-    bool (*encode)(const struct front_request *request, struct buffer *out);
-    /* Looks at all that the client has received. If the answer is whole, appends it as one RESP3 value and returns
-     * true. An answer that breaks the protocol becomes the error MALFORMED. */
-    bool (*decode)(const struct front_request *request, struct span bytes, struct buffer *value);
 };
 
 #endif

@@ -5,8 +5,7 @@
  *     dns_copy.h      the node's copy of the keys: how old it is, and whether it has changed
  *     dns_zone.h      the authoritative answers, made from dns_entries.h
  *     dns_resolver.h  recursion for delegated zones
- *     dns_message.h   the bytes of queries and responses
- *     dns_client.c    its client in the simulator */
+ *     dns_message.h   the bytes of queries and responses */
 #ifndef LOCKSTEP_DNS_DNS_FRONT_H
 #define LOCKSTEP_DNS_DNS_FRONT_H
 

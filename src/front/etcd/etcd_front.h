@@ -9,8 +9,7 @@
  *     json/           the transport for JSON, over HTTP/1.1
  *     etcd_cluster.c, lock/      the methods of Cluster and Maintenance, and of Lock and Election
  *     auth/           login, rights on keys, and the methods for users and roles
- *     operating/      probes, metrics and snapshots
- *     etcd_client.c   its client in the simulator */
+ *     operating/      probes, metrics and snapshots */
 #ifndef LOCKSTEP_ETCD_ETCD_FRONT_H
 #define LOCKSTEP_ETCD_ETCD_FRONT_H
 

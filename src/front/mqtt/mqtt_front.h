@@ -11,7 +11,6 @@
  *     mqtt_system.c      the topics under $SYS
  *     mqtt_log.c         what the node's log is told of closed connections
  *     mqtt_backlog.h     a message for many clients is kept once
- *     mqtt_client.c      its client in the simulator
  *
  * The front keeps only what ends with a connection. Every acknowledgement that it sends comes from an event, and so
  * follows the commit.

@@ -1,4 +1,4 @@
-/* The etcd client of the simulator (access/front_kind.h). It speaks gRPC by nghttp2's client, and reads responses with
+/* The etcd client of the simulator (front_client.h). It speaks gRPC by nghttp2's client, and reads responses with
  * protobuf-c, so it checks what the front writes by hand.
  *
  * It takes the requests of lib/check/revisions/revisions.h, and gives the words of their answers as an array. A WATCH
@@ -10,6 +10,7 @@
 #include "base/number.h"
 #include "contract/reply.h"
 #include "front/etcd/grpc.h"
+#include "lab/world/clients/front_client.h"
 
 enum { RESPONSE_WINDOW_BYTES = 1 << 30 };
 

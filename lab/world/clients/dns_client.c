@@ -1,4 +1,4 @@
-/* The DNS client of the simulator (access/front_kind.h). It asks for recursion, and does not use EDNS.
+/* The DNS client of the simulator (front_client.h). It asks for recursion, and does not use EDNS.
  *
  *     TYPE name   the data of the answer's records as dig +short prints it, sorted, with ", " between; or null if the
  *                 name has none of that type. Otherwise an error: the response's code, TRUNCATED or REFERRAL */
@@ -6,6 +6,7 @@
 
 #include "contract/reply.h"
 #include "front/dns/dns_message.h"
+#include "lab/world/clients/front_client.h"
 
 enum { PLAIN_DATAGRAM_SIZE = 512 };
 

@@ -1,4 +1,4 @@
-/* The MQTT client for scenarios (access/front_kind.h). It speaks version 5, with a new session for each request.
+/* The MQTT client for scenarios (front_client.h). It speaks version 5, with a new session for each request.
  *
  *     PUBLISH topic payload   with QoS 1; OK once it is acknowledged
  *     RETAIN topic payload    the same for a retained message
@@ -8,8 +8,8 @@
  * REFUSED, with the reason code. */
 #include <stdio.h>
 
-#include "access/front_kind.h"
 #include "contract/reply.h"
+#include "lab/world/clients/front_client.h"
 #include "proto/mqtt/mqtt_packet.h"
 
 static bool is(const struct front_request *request, const char *verb, uint32_t word_count)
