@@ -3,14 +3,12 @@
 
 #include <string.h>
 
+#include "base/ids.h"
 #include "base/sorted.h"
 
 bool placement_has(const struct placement_members *members, uint32_t node)
 {
-    for (uint32_t i = 0; i < members->count; i++)
-        if (members->nodes[i] == node)
-            return true;
-    return false;
+    return ids_have(members->nodes, members->count, node);
 }
 
 void placement_add(struct placement_members *members, uint32_t node)

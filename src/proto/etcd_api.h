@@ -32,4 +32,17 @@ static inline struct span etcd_span(ProtobufCBinaryData bytes)
     return span_of(bytes.data, bytes.len);
 }
 
+enum { GRPC_PREFIX_SIZE = 5 }; /* of a message: a flag for compression, and the size */
+
+static inline size_t grpc_prefix_size(const uint8_t *prefix)
+{
+    return __builtin_bswap32(load_u32(prefix + 1));
+}
+
+static inline void grpc_prefix_write(uint8_t *prefix, size_t size)
+{
+    prefix[0] = 0;
+    store_u32(prefix + 1, __builtin_bswap32((uint32_t)size));
+}
+
 #endif

@@ -7,6 +7,7 @@
 #include "base/heap_system.h"
 #include "base/panic.h"
 #include "lab/mix/feature.h"
+#include "node/backup/revival.h"
 #include "node/node_arrival.h"
 #include "node/node_founding.h"
 
@@ -28,18 +29,12 @@ static void configure(struct mix *mix)
     trials = 0;
 }
 
-static int submit_at_once(struct disk *disk, const struct disk_request *request)
-{
-    int error = disk->now(disk, request);
-    return error < 0 ? error : DISK_DONE;
-}
-
 static void start_empty(struct founder *founder, const struct process *process, struct heap *heap)
 {
     const struct world *world = process->world;
     char why[200];
     world_disk_init(&founder->disk, heap, 0, DISK_BYTES, NULL, NULL);
-    founder->disk.door.submit = submit_at_once;
+    founder->disk.door.submit = disk_submit_at_once;
     founder->spec = process->spec;
     founder->spec.members = world->members;
     founder->spec.member_count = MIX_FOUNDERS;

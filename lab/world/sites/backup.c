@@ -147,18 +147,12 @@ struct refounding backup_refounding(const struct world *world, bool at_one_point
     return refounding;
 }
 
-static int submit_at_once(struct disk *disk, const struct disk_request *request)
-{
-    int error = disk->now(disk, request);
-    return error < 0 ? error : DISK_DONE;
-}
-
 static void write_node(struct process *process, const struct refounding *refounding, struct revival *const *revivals,
                        uint32_t count)
 {
     struct disk *disk = &process->disk.door, door = *disk;
     bool written = true;
-    disk->submit = submit_at_once;
+    disk->submit = disk_submit_at_once;
     for (uint32_t i = 0; i < count; i++)
         written &= revivals[i] == NULL || revival_write(revivals[i], disk, process->id) == OK;
     invariant(written && refounding_write(refounding, backup.heap, disk, process->id) == OK,

@@ -14,12 +14,6 @@ struct survivor {
     struct node_options options;
 };
 
-static int submit_at_once(struct disk *disk, const struct disk_request *request)
-{
-    int error = disk->now(disk, request);
-    return error < 0 ? error : DISK_DONE;
-}
-
 /* The copy gets nothing through which it could reach the world. */
 static struct survivor *copy_of(const struct process *process, struct heap *heap)
 {
@@ -27,7 +21,7 @@ static struct survivor *copy_of(const struct process *process, struct heap *heap
     invariant(survivor != NULL, "there is room for the survivors");
     world_disk_init(&survivor->disk, heap, 0, DISKS_BYTES, NULL, NULL);
     world_disk_copy(&survivor->disk, &process->disk);
-    survivor->disk.door.submit = submit_at_once;
+    survivor->disk.door.submit = disk_submit_at_once;
     survivor->spec = process->spec;
     survivor->options = process->options;
     survivor->options.groups = &survivor->spec;

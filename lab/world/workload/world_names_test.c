@@ -117,12 +117,6 @@ static void follow(void *context, struct world *world, uint64_t number)
     buffer_free(&stream);
 }
 
-static int submit_at_once(struct disk *disk, const struct disk_request *request)
-{
-    int error = disk->now(disk, request);
-    return error < 0 ? error : DISK_DONE;
-}
-
 /* Writes the disks before any node starts. The clients remember their revisions, watches and leases. */
 static void restore(void *context, struct world *world, uint64_t number)
 {
@@ -142,7 +136,7 @@ static void restore(void *context, struct world *world, uint64_t number)
     assert_true(revival_refound(backup->revival, &roster, &refounding, &settled));
     for (struct process *process = world->processes; process < world->processes + world->member_count; process++) {
         struct disk *disk = &process->disk.door, door = *disk;
-        disk->submit = submit_at_once;
+        disk->submit = disk_submit_at_once;
         assert_int_equal(revival_write(backup->revival, disk, process->id), OK);
         assert_int_equal(refounding_write(&refounding, backup->heap, disk, process->id), OK);
         *disk = door;

@@ -12,10 +12,7 @@
 
 #include "front/etcd/etcd_front.h"
 
-enum {
-    GRPC_PREFIX_SIZE = 5, /* of a message: a flag for compression, and the size */
-    GRPC_HEADER_BYTES_MAX = 16 << 10,
-};
+enum { GRPC_HEADER_BYTES_MAX = 16 << 10 };
 
 struct grpc_session {
     struct etcd_connection *connection;
@@ -71,17 +68,6 @@ static inline nghttp2_nv grpc_header(const char *name, struct span value, uint8_
 static inline nghttp2_nv grpc_fixed_header(const char *name, const char *value)
 {
     return grpc_header(name, span_string(value), NGHTTP2_NV_FLAG_NO_COPY_VALUE);
-}
-
-static inline size_t grpc_prefix_size(const uint8_t *prefix)
-{
-    return __builtin_bswap32(load_u32(prefix + 1));
-}
-
-static inline void grpc_prefix_write(uint8_t *prefix, size_t size)
-{
-    prefix[0] = 0;
-    store_u32(prefix + 1, __builtin_bswap32((uint32_t)size));
 }
 
 #endif

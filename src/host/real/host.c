@@ -13,6 +13,7 @@
 #include "base/address_space.h"
 #include "base/error.h"
 #include "base/heap_system.h"
+#include "base/ids.h"
 #include "host/real/clock.h"
 #include "host/real/founding/founding.h"
 #include "host/real/host_internal.h"
@@ -23,9 +24,9 @@
 #include "host/real/promotion/promotion.h"
 #include "host/real/socket.h"
 #include "host/real/tls/tls_lobby.h"
-#include "node/node_scrub.h"
 #include "node/node_members.h"
 #include "node/node_ports.h"
+#include "node/node_scrub.h"
 #include "protocol/consensus/shared/thrift.h"
 
 enum { WHY_SIZE_MAX = 1024 };
@@ -90,19 +91,11 @@ static int copy_texts(struct real_host *host)
     return OK;
 }
 
-static bool is_member(const struct members *members, uint32_t node)
-{
-    for (uint32_t i = 0; i < members->count; i++)
-        if (members->nodes[i] == node)
-            return true;
-    return false;
-}
-
 /* A gateway is no node of the cluster that it asks; a node knows some of them from the start. */
 static int check_clients(struct real_host *host, char *why, size_t why_size)
 {
     const struct host_options *options = &host->options;
-    if (options->gateway && is_member(&host->members, options->id)) {
+    if (options->gateway && ids_have(host->members.nodes, host->members.count, options->id)) {
         snprintf(why, why_size, "a gateway is none of the nodes that it asks, and --peers lists %u: give it an --id "
                  "of its own", options->id);
         return ERROR_INVALID;
@@ -112,7 +105,8 @@ static int check_clients(struct real_host *host, char *why, size_t why_size)
         unsigned long number = strtoul(at, &end, 10);
         bool good = *at >= '0' && *at <= '9' && number > 0 && number <= DIRECTORY_CLIENT_NODE_MAX &&
                     (*end == ',' || *end == '\0');
-        if (!good || is_member(&host->members, (uint32_t)number) || host->client_count == DIRECTORY_CLIENTS_MAX) {
+        if (!good || ids_have(host->members.nodes, host->members.count, (uint32_t)number) ||
+            host->client_count == DIRECTORY_CLIENTS_MAX) {
             snprintf(why, why_size,
                      "--gateways %s: expected at most %d numbers of gateways, which are no nodes', for "
                      "example 101,102",
@@ -132,7 +126,7 @@ static int check_missing(struct real_host *host, char *why, size_t why_size)
         char *end;
         unsigned long number = strtoul(at, &end, 10);
         bool good = *at >= '0' && *at <= '9' && (*end == ',' || *end == '\0') && number != options->id &&
-                    number <= UINT32_MAX && is_member(&host->members, (uint32_t)number);
+                    number <= UINT32_MAX && ids_have(host->members.nodes, host->members.count, (uint32_t)number);
         if (!good || !options->init || host->missing_count == MEMBERS_MAX) {
             snprintf(why, why_size,
                      "--init-without %s: expected numbers of other nodes that --peers lists, for example 3 or "

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/ids.h"
+
 /* By so much the clocks of two groups are assumed to differ at most. */
 enum { CLOCKS_APART_MS = 1000 };
 
@@ -86,14 +88,6 @@ static bool has_clue(struct clues clues, uint32_t group, enum tx_clue_kind kind)
     return false;
 }
 
-static bool is_among(const uint32_t *groups, uint32_t count, uint32_t group)
-{
-    for (uint32_t i = 0; i < count; i++)
-        if (groups[i] == group)
-            return true;
-    return false;
-}
-
 static bool was_dropped(const struct directory *directory, uint32_t group)
 {
     return group != 0 && group < directory->next_number && directory_find_number(directory, group) == NULL;
@@ -119,7 +113,7 @@ static struct summary summarise(struct clues clues)
         if (partial->key.size == 0)
             partial->key = span_of(clue->key, clue->key_size);
         if (partial->group_count <= DIRECTORY_GROUPS_MAX &&
-            !is_among(partial->groups, partial->group_count, clue->group))
+            !ids_have(partial->groups, partial->group_count, clue->group))
             partial->groups[partial->group_count++] = clue->group;
     }
     return summary;
@@ -146,8 +140,8 @@ static bool examine(const struct search *search, struct clues clues)
     bool reported = false;
     for (const struct tx_clue *clue = clues.first; clue < clues.end && judged_count <= DIRECTORY_GROUPS_MAX; clue++) {
         uint32_t group = clue->kind == TX_CLUE_OPEN ? clue->group : clue->other;
-        if (is_among(summary.partial.groups, summary.partial.group_count, group) ||
-            is_among(judged, judged_count, group))
+        if (ids_have(summary.partial.groups, summary.partial.group_count, group) ||
+            ids_have(judged, judged_count, group))
             continue;
         judged[judged_count++] = group;
         if (judge(search, clues, &summary, group)) {

@@ -537,6 +537,12 @@ static int write_log(const struct node_options *options, struct heap *heap)
     return error;
 }
 
+int disk_submit_at_once(struct disk *disk, const struct disk_request *request)
+{
+    int error = disk->now(disk, request);
+    return error < 0 ? error : DISK_DONE;
+}
+
 int refounding_write(const struct refounding *refounding, struct heap *heap, struct disk *disk, uint32_t id)
 {
     uint64_t segment_bytes = refounding->segment_bytes != 0 ? refounding->segment_bytes : SEGMENT_BYTES;

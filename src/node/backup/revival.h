@@ -140,7 +140,9 @@ bool revival_refound(struct revival *revival, const struct roster *roster, const
  * join. */
 void revival_set_followers(struct revival *revival, uint32_t first, uint32_t last);
 
-/* On an empty disk whose submit() does everything at once: all that a node needs but its groups' states, and then each
+/* A submit() for a disk that no event loop serves. */
+int disk_submit_at_once(struct disk *disk, const struct disk_request *request);
+/* On an empty disk with that submit(): all that a node needs but its groups' states, and then each
  * of these. 0 or a negative error. */
 int refounding_write(const struct refounding *refounding, struct heap *heap, struct disk *disk, uint32_t node);
 int revival_write(struct revival *revival, struct disk *disk, uint32_t node);

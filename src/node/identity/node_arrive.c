@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "base/hash.h"
+#include "base/ids.h"
 #include "base/panic.h"
 #include "base/time.h"
 #include "contract/text.h"
@@ -51,10 +52,7 @@ static uint32_t others(const struct node *node)
 
 static bool is_named(const struct node *node, uint32_t id)
 {
-    for (uint32_t i = 0; i < node->options->missing_count; i++)
-        if (node->options->missing[i] == id)
-            return true;
-    return false;
+    return ids_have(node->options->missing, node->options->missing_count, id);
 }
 
 static uint32_t first_quorum(const struct node *node)

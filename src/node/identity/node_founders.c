@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/hash.h"
+#include "base/ids.h"
 #include "base/sorted.h"
 #include "contract/text.h"
 #include "node/identity/identity_internal.h"
@@ -14,18 +15,10 @@ enum { LIST_TEXT_SIZE = 200 };
 
 /* ---- sets of nodes ---- */
 
-static bool set_has(const struct identity_nodes *set, uint32_t id)
-{
-    for (uint32_t i = 0; i < set->count; i++)
-        if (set->ids[i] == id)
-            return true;
-    return false;
-}
-
 static void set_add(struct identity_nodes *set, const uint32_t *ids, uint32_t count)
 {
     for (uint32_t i = 0; i < count && set->count < IDENTITY_FOUNDERS_MAX; i++)
-        if (!set_has(set, ids[i]))
+        if (!ids_have(set->ids, set->count, ids[i]))
             sorted_insert(set->ids, set->count++, ids[i], listed > added);
 }
 
@@ -39,7 +32,7 @@ static struct identity_nodes set_of(const uint32_t *ids, uint32_t count)
 static bool set_is_within(const struct identity_nodes *part, const struct identity_nodes *whole)
 {
     for (uint32_t i = 0; i < part->count; i++)
-        if (!set_has(whole, part->ids[i]))
+        if (!ids_have(whole->ids, whole->count, part->ids[i]))
             return false;
     return true;
 }
@@ -221,10 +214,11 @@ int node_founders_check(struct opening *opening)
     const struct identity_nodes given = given_members(node);
     const struct roster *roster = node_known_roster(node, first_spec(node)->group);
     /* Without its list or a roster, a founder would have to give up its shards' logs, as if its disk were lost. */
-    if (roster == NULL && set_has(&identity->founders, node->options->id) && is_member_of_a_shard(node))
+    if (roster == NULL && ids_have(identity->founders.ids, identity->founders.count, node->options->id) &&
+        is_member_of_a_shard(node))
         return require(opening, &identity->founders);
     /* A node that has joined is not in its own list, so it never votes by it. */
-    if (opening->unborn || !set_has(&given, node->options->id))
+    if (opening->unborn || !ids_have(given.ids, given.count, node->options->id))
         return record(opening, &given);
     if (roster != NULL)
         return check_with_roster(opening, roster);

@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 #include "base/array.h"
+#include "base/ids.h"
 #include "base/time.h"
 #include "node/kernel/node_internal.h"
 #include "storage/aside.h"
@@ -209,10 +210,7 @@ void node_kept_turn(struct node *node)
 
 bool node_is_undecided(const struct node *node, uint32_t group)
 {
-    for (uint32_t i = 0; i < node->undecided_count; i++)
-        if (node->undecided[i] == group)
-            return true;
-    return false;
+    return ids_have(node->undecided, node->undecided_count, group);
 }
 
 const struct node_suspended *node_suspended_at(const struct node *node, uint32_t place)

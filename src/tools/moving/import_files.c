@@ -13,13 +13,6 @@ struct input {
     int64_t command_count;
 };
 
-static void *zeros(size_t count, size_t size)
-{
-    void *memory = heap_alloc_zero(moving_heap(), count * size);
-    moving_require_memory(memory != NULL);
-    return memory;
-}
-
 /* Returns where the file's commands begin. A dump that has been renamed can be the beginning of an append-only file
  * without saying so. */
 static size_t check_snapshot(struct input *input, const struct redis_file *file)
@@ -64,7 +57,7 @@ static void read_commands(struct input *input, bool check_only)
 static void check(struct input *input)
 {
     redis_files_open(input->path, &input->files);
-    input->commands = zeros(input->files.count, sizeof *input->commands);
+    input->commands = moving_allocate(input->files.count * sizeof *input->commands);
     for (uint32_t i = 0; i < input->files.count; i++) {
         const struct redis_file *file = &input->files.list[i];
         if (file->name != input->path && strcmp(input->path, "-") != 0)
@@ -87,7 +80,7 @@ static void refuse_overlap(const struct input *one, const struct input *other)
 
 void import_files(struct import *import, char *const *paths, uint32_t count)
 {
-    struct input *inputs = zeros(count, sizeof *inputs), *end = inputs + count;
+    struct input *inputs = moving_allocate(count * sizeof *inputs), *end = inputs + count;
     int64_t writes = 0;
     bool copied = false;
     for (struct input *input = inputs; input < end; input++) {

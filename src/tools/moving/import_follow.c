@@ -265,8 +265,7 @@ void import_follow(struct import *import, const struct source *named)
 {
     uint32_t count;
     struct source *sources = source_find_shards(named, &count);
-    struct followings all = {.first = heap_alloc_zero(moving_heap(), count * sizeof *all.first)};
-    moving_require_memory(all.first != NULL);
+    struct followings all = {.first = moving_allocate(count * sizeof *all.first)};
     all.end = all.first + count;
     for (uint32_t i = 0; i < count; i++) {
         all.first[i] = (struct following){.shard = {import, sources[i].slots, .alone = count == 1},

@@ -21,8 +21,7 @@ enum { SAVING_S = 60, QUICK_SAVING_S = 2 };
 static char *joined(const char *directory, const char *name)
 {
     size_t length = strlen(directory), size = length + strlen(name) + 2;
-    char *path = heap_alloc(moving_heap(), size);
-    moving_require_memory(path != NULL);
+    char *path = moving_allocate(size);
     snprintf(path, size, "%s%s%s", directory, length == 0 || directory[length - 1] == '/' ? "" : "/", name);
     return path;
 }

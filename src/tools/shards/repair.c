@@ -1,6 +1,7 @@
 /* The steps of `lockstep shard repair`, and what it tells the operator (repair_internal.h). */
 #include <unistd.h>
 
+#include "base/ids.h"
 #include "host/real/clock.h"
 #include "tools/backup/backup_time.h"
 #include "tools/shards/repair_internal.h"
@@ -109,10 +110,7 @@ static void await_leader(struct repair *repair, const struct repair_record *own)
     for (int64_t until_ns = clock_monotone_ns() + repair->client->timeout_ns; clock_monotone_ns() < until_ns;
          usleep(LOOK_US)) {
         for (struct witness *at = repair->witnesses; at < repair->witnesses + repair->witness_count; at++) {
-            bool is_member = false;
-            for (uint32_t i = 0; i < own->count; i++)
-                is_member |= own->nodes[i] == at->id;
-            if (!is_member || witness_look(at, repair->shard->number) != CLUSTER_OK)
+            if (!ids_have(own->nodes, own->count, at->id) || witness_look(at, repair->shard->number) != CLUSTER_OK)
                 continue;
             if (at->record.index > own->index)
                 moving_fail("another repair of %s has replaced this one", repair->shard->name);

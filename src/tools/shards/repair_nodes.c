@@ -1,6 +1,7 @@
 /* The nodes of a cluster, for a repair (repair_internal.h). */
 #include <unistd.h>
 
+#include "base/ids.h"
 #include "host/real/clock.h"
 #include "service/directory/directory_shards.h"
 #include "tools/shards/repair_internal.h"
@@ -159,14 +160,6 @@ void repair_survey(struct repair *repair, const char *name)
 
 /* ---- the new members ---- */
 
-static bool is_chosen(const struct repair_wish *wish, uint32_t id)
-{
-    for (uint32_t i = 0; i < wish->count; i++)
-        if (wish->nodes[i] == id)
-            return true;
-    return false;
-}
-
 static bool shares_zone(const struct repair_wish *wish, const json_t *nodes, const json_t *node)
 {
     for (uint32_t i = 0; i < wish->count; i++)
@@ -183,7 +176,7 @@ static long long rank_of(const struct witness *witness, const json_t *nodes, con
     long long used = figure_integer(node, .bytes), capacity = figure_integer(node, .capacity);
     bool has_room = witness->has_copy || capacity == 0 || used + (long long)bytes <= capacity;
     if (!witness->answers || node == NULL || figure_holds(node, .replica) || !has_room || witness->copy.is_suspended ||
-        is_chosen(wish, witness->id))
+        ids_have(wish->nodes, wish->count, witness->id))
         return -1;
     int drawbacks = 4 * (figure_integer(node, .draining) != 0) + 2 * shares_zone(wish, nodes, node) +
                     !witness->is_member;

@@ -14,7 +14,7 @@
 #include "host/real/socket.h"
 #include "tools/common/moving.h"
 
-enum { CONNECT_MS = 5000, PREFIX_SIZE = 5, WINDOW_BYTES = 16 << 20, READ_BYTES = 256 << 10 };
+enum { CONNECT_MS = 5000, WINDOW_BYTES = 16 << 20, READ_BYTES = 256 << 10 };
 
 struct grpc_client {
     int fd;
@@ -266,11 +266,11 @@ void grpc_begin(struct grpc_client *client, const char *path, const char *token,
     size_t size = protobuf_c_message_get_packed_size(request);
     buffer_clear(&client->request);
     buffer_clear(&client->responses);
-    uint8_t *bytes = buffer_grow(&client->request, PREFIX_SIZE + size);
-    moving_require_memory(bytes != NULL);
-    for (size_t at = 0; bytes != NULL && at < PREFIX_SIZE; at++)
-        bytes[at] = (uint8_t)((uint64_t)size >> 8 * (PREFIX_SIZE - 1 - at));
-    protobuf_c_message_pack(request, bytes + PREFIX_SIZE);
+    uint8_t *bytes = buffer_grow(&client->request, GRPC_PREFIX_SIZE + size);
+    if (bytes == NULL)
+        moving_fail("there is not enough memory");
+    grpc_prefix_write(bytes, size);
+    protobuf_c_message_pack(request, bytes + GRPC_PREFIX_SIZE);
 
     const nghttp2_nv headers[] = {header(":method", "POST"),
                                   header(":scheme", client->tls != NULL ? "https" : "http"),
@@ -291,14 +291,14 @@ void grpc_begin(struct grpc_client *client, const char *path, const char *token,
 static bool take_response(struct grpc_client *client, struct span *response)
 {
     struct span rest = buffer_span(&client->responses);
-    if (rest.size - client->responses_taken < PREFIX_SIZE)
+    if (rest.size - client->responses_taken < GRPC_PREFIX_SIZE)
         return false;
     const uint8_t *prefix = rest.data + client->responses_taken;
-    size_t size = (size_t)prefix[1] << 24 | (size_t)prefix[2] << 16 | (size_t)prefix[3] << 8 | prefix[4];
-    if (rest.size - client->responses_taken - PREFIX_SIZE < size)
+    size_t size = grpc_prefix_size(prefix);
+    if (rest.size - client->responses_taken - GRPC_PREFIX_SIZE < size)
         return false;
-    *response = span_of(prefix + PREFIX_SIZE, size);
-    client->responses_taken += PREFIX_SIZE + size;
+    *response = span_of(prefix + GRPC_PREFIX_SIZE, size);
+    client->responses_taken += GRPC_PREFIX_SIZE + size;
     return true;
 }
 

@@ -113,19 +113,13 @@ void new_cluster_path(char out[PATH_MAX], const char *kind, uint32_t number)
     join_path(out, unfinished, name);
 }
 
-static int submit_at_once(struct disk *disk, const struct disk_request *request)
-{
-    int error = disk->now(disk, request);
-    return error < 0 ? error : DISK_DONE;
-}
-
 struct disk *new_cluster_disk(const char *path)
 {
     struct real_disk *disk;
     char why[WHY_SIZE];
     if (real_disk_open(&disk, uv_default_loop(), &(struct real_disk_options){.path = path}, why, sizeof why) != OK)
         moving_fail("%s", why);
-    real_disk_door(disk)->submit = submit_at_once;
+    real_disk_door(disk)->submit = disk_submit_at_once;
     return real_disk_door(disk);
 }
 

@@ -9,6 +9,7 @@
 #include <uv.h>
 
 #include "base/heap_system.h"
+#include "base/ids.h"
 #include "base/panic.h"
 #include "contract/text.h"
 #include "host/real/disk_home.h"
@@ -101,20 +102,12 @@ static struct disk *open_copy(const char *path, uint32_t number)
     return check_side(new_cluster_disk(copy), path);
 }
 
-static bool is_among(const uint32_t *ids, uint32_t count, uint32_t node)
-{
-    for (uint32_t i = 0; i < count; i++)
-        if (ids[i] == node)
-            return true;
-    return false;
-}
-
 /* A log is executed with the members that it began with, whoever they became later. A founder has recorded them, unless
  * its directory is from an earlier release. */
 static uint32_t list_founders(const struct identity *identity, const struct former_nodes *former,
                               uint32_t out[ROSTER_MEMBERS_MAX])
 {
-    bool recorded = is_among(identity->founders.ids, identity->founders.count, identity->node);
+    bool recorded = ids_have(identity->founders.ids, identity->founders.count, identity->node);
     const uint32_t *ids = recorded ? identity->founders.ids : former->ids;
     uint32_t count = recorded ? identity->founders.count : former->count;
     struct roster roster = {0};
@@ -143,7 +136,7 @@ static void describe(struct survivor *survivor, const struct stopped_nodes *surv
 
 static void require_listed(const struct survivor *survivor, const struct former_nodes *former, uint32_t node)
 {
-    if (!is_among(former->ids, former->count, node))
+    if (!ids_have(former->ids, former->count, node))
         moving_fail("%s knows of node %" PRIu32 ", which --former-nodes lacks; list the lost ones too", survivor->path,
                     node);
 }
@@ -252,7 +245,7 @@ void stopped_nodes_compare_former(const struct stopped_nodes *survivors)
     if (!node_roster(best->node, 0, &roster))
         return;
     for (const struct seat *seat = roster.seats; seat < roster.seats + roster.seat_count; seat++)
-        if ((seat->flags & SEAT_MEMBER) != 0 && !is_among(former->ids, former->count, seat->node))
+        if ((seat->flags & SEAT_MEMBER) != 0 && !ids_have(former->ids, former->count, seat->node))
             warn_of_former(best, &roster, "knows of", seat->node, "lacks");
     for (const uint32_t *id = former->ids; id < former->ids + former->count; id++)
         if (roster.version > 0 ? *id > roster.highest : roster_place(&roster, *id) < 0)

@@ -1,6 +1,7 @@
 /* Judging the copies that a recovery has taken (wholeness.h). */
 #include "tools/rebuild/sources/wholeness.h"
 
+#include "base/ids.h"
 #include "node/node_members.h"
 #include "tools/backup/backup_time.h"
 #include "tools/rebuild/cluster/partial_report.h"
@@ -39,14 +40,6 @@ static bool has_all_commits(const struct salvage *salvage, const struct salvaged
     for (uint32_t i = 0; i < count; i++)
         missing += !has_sound_copy(salvage, group, members[i]);
     return missing <= roster.k && missing < count;
-}
-
-static bool is_complete(const struct judgement *judgement, uint32_t group)
-{
-    for (uint32_t i = 0; i < judgement->complete_count; i++)
-        if (judgement->complete[i] == group)
-            return true;
-    return false;
 }
 
 /* A group of which an older copy is taken too, for some slots, is not among them. A copy that its node may
@@ -90,7 +83,7 @@ static void judge_transaction(void *context, const struct partial_transaction *p
     struct judgement *judgement = context;
     bool was_undecided = partial->kind == PARTIAL_HOME_UNKNOWN;
     for (uint32_t i = 0; was_undecided && i < partial->group_count; i++)
-        was_undecided = is_complete(judgement, partial->groups[i]);
+        was_undecided = ids_have(judgement->complete, judgement->complete_count, partial->groups[i]);
     judgement->is_torn |= !was_undecided && is_taken(judgement->copies, partial->other);
 }
 
@@ -130,7 +123,8 @@ static void judge_ends(struct judgement *judgement)
             latest = &copies->taken[i]->status;
     for (uint32_t i = 0; i < copies->taken_count; i++) {
         const struct revival_status *status = &copies->taken[i]->status;
-        if (is_complete(judgement, status->origin->group) || !is_behind(status, latest))
+        if (ids_have(judgement->complete, judgement->complete_count, status->origin->group) ||
+            !is_behind(status, latest))
             continue;
         moving_say("group %s ends at %s, and group %s goes on until %s, so its writes may rest on lost ones",
                    status->origin->name, time_text(end_ns_of(status)).text, latest->origin->name,
