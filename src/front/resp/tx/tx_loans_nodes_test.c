@@ -251,6 +251,32 @@ static void a_value_larger_than_a_command_moves_with_all_that_it_has(void **stat
     assert_true(spread.size > COMMAND_BYTES);
 }
 
+static void a_group_with_a_prefix_lends_and_borrows_like_a_shard(void **state)
+{
+    (void)state;
+    send_to(client, "GROUP.CREATE p PROTOCOL raft PREFIX p:");
+    pass(3000);
+    hears(client, "+OK");
+    fill("{a}1", 3000, SET);
+    both("RENAME {a}1 p:{a}1");
+    both_cheaply("SMOVE p:{a}1 {b}2 " MEMBER(7));
+    both("SISMEMBER p:{a}1 " MEMBER(8) ";SCARD p:{a}1;RENAME p:{a}1 {c}3;DUMP {c}3");
+}
+
+/* The hash is larger than a command may be. */
+static void a_pattern_or_a_script_borrows_whole_values(void **state)
+{
+    (void)state;
+    fill("{a}1", 3000, "'HSET', k, i, s");
+    both("RPUSH {b}2 1;SET {c}v1 5;RPUSH {c}list 1 2;SET {a}w1 2;SET {a}w2 1");
+    both("SORT {b}2 GET {a}*->7 GET {c}v*");
+    both("MULTI;SET {a}w2 3;SORT {c}list BY {a}w* STORE {b}3;DEL {a}w1;LRANGE {b}3 0 -1;EXEC");
+    both("TX.BEGIN;EVAL \"redis.call('HSET', KEYS[1], 7, 'x') return redis.call('LLEN', KEYS[2])\" 2 {a}1 {b}2;TX.COMMIT");
+    both("TX.BEGIN;EVAL \"redis.call('GET', ARGV[1]) return redis.call('RENAME', KEYS[1], KEYS[2])\" 2 {a}1 {b}2 {c}v1;TX.COMMIT");
+    both("DUMP {a}1;DUMP {b}2");
+    assert_true(spread.size > COMMAND_BYTES);
+}
+
 static unsigned long long memory_of_data(void)
 {
     struct node_group_status status;
@@ -384,6 +410,8 @@ int main(void)
         TEST(values_are_combined_where_the_largest_is),
         TEST(streams_are_read_in_their_shards),
         TEST(a_value_larger_than_a_command_moves_with_all_that_it_has),
+        TEST(a_group_with_a_prefix_lends_and_borrows_like_a_shard),
+        TEST(a_pattern_or_a_script_borrows_whole_values),
         TEST(pieces_are_dropped_with_their_transaction),
         TEST(a_move_may_take_longer_than_the_timeout_of_a_request),
         TEST(notifications_are_those_of_one_shard),

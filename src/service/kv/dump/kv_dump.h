@@ -1,4 +1,4 @@
-/* DUMP and RESTORE, for values that travel between groups. */
+/* DUMP and RESTORE, for files in RDB, and for values that travel between groups below LEVEL_RECORDS. */
 #ifndef LOCKSTEP_SERVICE_KV_DUMP_H
 #define LOCKSTEP_SERVICE_KV_DUMP_H
 

@@ -1,4 +1,5 @@
-/* Excerpts: how a long queue is lent to another group, at a cost that does not grow with the queue.
+/* Excerpts: how a long queue is lent to another group, at a cost that does not grow with the queue. Fronts do
+ * this only below LEVEL_RECORDS, and stored logs have it. Since then all values travel as loans (tx_loan.h).
  *
  * An *excerpt* is a queue that has only some of the messages (kv_queue_excerpt). At first it has none, which is enough
  * for QUEUE.PUT. If a command at the host needs more, the host says so by a *wish*, and the front repeats the

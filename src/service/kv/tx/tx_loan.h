@@ -1,7 +1,7 @@
-/* Loans: a command over several shards costs what it changes, and not the size of its values.
+/* Loans: a command over several groups costs what it changes, and not the size of its values.
  *
- * The command runs unchanged in one shard, the *host*. The front tells each other shard what the command *needs* of its
- * keys (tx_loan_words.h), and the shard lends no more than that:
+ * The command runs unchanged in one group, the *host*. The front tells each other group what the command *needs* of its
+ * keys (tx_loan_words.h), and that group lends no more than that:
  *
  *   - for a key that is only overwritten, an empty string;
  *   - for a list or sorted set that is popped or pushed, or a set of which single members move, an *excerpt*. It has

@@ -12,7 +12,8 @@
  *   TX_CLOSE  no arguments: OK, when the group has no part in any transaction; it then takes none for a while
  *   TX_PARTS  (read) a bulk string: for each a struct tx_report and a key, as two arguments; see tx_report.c
  *
- *   parcel = for each key two arguments: u8 database and the key; i64 deadline and what DUMP gives, or nothing
+ *   parcel = for each key two arguments: u8 database and the key; i64 deadline and what DUMP gives, or nothing.
+ *            From LEVEL_RECORDS on all values are loans, whose parcels are in tx_loan_words.h
  *   letter = id, u8 word */
 #ifndef LOCKSTEP_SERVICE_KV_TX_WORDS_H
 #define LOCKSTEP_SERVICE_KV_TX_WORDS_H
