@@ -271,8 +271,10 @@ static void a_pattern_or_a_script_borrows_whole_values(void **state)
     both("RPUSH {b}2 1;SET {c}v1 5;RPUSH {c}list 1 2;SET {a}w1 2;SET {a}w2 1");
     both("SORT {b}2 GET {a}*->7 GET {c}v*");
     both("MULTI;SET {a}w2 3;SORT {c}list BY {a}w* STORE {b}3;DEL {a}w1;LRANGE {b}3 0 -1;EXEC");
-    both("TX.BEGIN;EVAL \"redis.call('HSET', KEYS[1], 7, 'x') return redis.call('LLEN', KEYS[2])\" 2 {a}1 {b}2;TX.COMMIT");
-    both("TX.BEGIN;EVAL \"redis.call('GET', ARGV[1]) return redis.call('RENAME', KEYS[1], KEYS[2])\" 2 {a}1 {b}2 {c}v1;TX.COMMIT");
+    both(
+        "TX.BEGIN;EVAL \"redis.call('HSET', KEYS[1], 7, 'x') return redis.call('LLEN', KEYS[2])\" 2 {a}1 {b}2;TX.COMMIT");
+    both(
+        "TX.BEGIN;EVAL \"redis.call('GET', ARGV[1]) return redis.call('RENAME', KEYS[1], KEYS[2])\" 2 {a}1 {b}2 {c}v1;TX.COMMIT");
     both("DUMP {a}1;DUMP {b}2");
     assert_true(spread.size > COMMAND_BYTES);
 }

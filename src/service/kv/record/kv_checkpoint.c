@@ -24,7 +24,7 @@
 #include "base/panic.h"
 #include "service/kv/store/kv_base_rows.h"
 #include "service/kv/kv_rules.h"
-#include "service/kv/kv_state.h"
+#include "service/kv/record/kv_record_head.h"
 #include "service/kv/transfer/transfer_outflow.h"
 
 enum { WALK_ENTRIES_MAX = 1024, WALK_RANGES_MAX = 256, WALK_BLOCKS_MAX = 1024 }; /* looked at in one call */
@@ -175,38 +175,50 @@ static bool write_database(const struct kv_checkpoint *checkpoint, struct buffer
            buffer_append(out, head, checkpoint->is_increment ? CHECKPOINT_CHANGES_SIZE : CHECKPOINT_DATABASE_SIZE);
 }
 
-static void begin_row(struct kv *kv, struct database *database, struct span key, const struct items *row)
+static void begin_row(struct kv *kv, struct database *database, struct span key, struct items row)
 {
     struct kv_checkpoint *checkpoint = &kv->checkpoint;
-    checkpoint->value.row = items_copy(row);
-    checkpoint->block_end = checkpoint->labels_end = 0;
+    checkpoint->value.row = items_copy(&row);
+    checkpoint->block_end = checkpoint->at.rank;
+    checkpoint->labels_end = 0;
     checkpoint->in_base = (struct base_row){0};
-    if (database->changes.pages == NULL || !items_is_tree(row))
+    if (database->changes.pages == NULL || !items_is_tree(&row))
         return;
     if (checkpoint->is_base)
-        checkpoint->in_base = base_rows_add(kv, database, key, row);
+        checkpoint->in_base = base_rows_add(kv, database, key, &row);
     else if (checkpoint->is_increment)
         checkpoint->in_base = base_rows_find(database, key);
+}
+
+/* A short row is written at once, which saves its copy. */
+static void write_or_begin_row(struct kv *kv, struct database *database, const struct entry *entry, struct buffer *out)
+{
+    const struct kv_record_value value = {.row = entry_items_view(kv, entry)};
+    if (!items_is_tree(&value.row) &&
+        kv_record_write_piece(&value, RECORD_FORM, &kv->checkpoint.at, UINT64_MAX, STRING_PIECE_BYTES, out))
+        kv->checkpoint.at.rank = 0;
+    else
+        begin_row(kv, database, entry_key(entry), entry_items(kv, entry));
 }
 
 static bool write_entry(struct kv *kv, struct database *database, const struct entry *entry, struct buffer *out)
 {
     struct kv_checkpoint *checkpoint = &kv->checkpoint;
+    const uint32_t use = use_at_beginning(database, entry);
+    if (checkpoint->is_increment && !buffer_append(out, &(uint8_t){CHANGES_ENTRY}, 1))
+        return false;
     struct kv_record record = kv_record_of(kv, entry, checkpoint->typed ? RECORD_FORM : RECORD_FORM_OF_STRINGS);
-    const struct span string = record.value.bytes;
-    const size_t begin = out->size;
-    record.use = use_at_beginning(database, entry);
-    if (string.size > STRING_PIECE_BYTES)
-        record.value.bytes.size = 0;
-    if ((checkpoint->is_increment && !buffer_append(out, &(uint8_t){CHANGES_ENTRY}, 1)) ||
-        !kv_record_write(&record, out)) {
-        out->size = begin;
+    const bool in_pieces = record.value.bytes.size > STRING_PIECE_BYTES;
+    record.use = use;
+    record.value.bytes.size = in_pieces ? 0 : record.value.bytes.size;
+    if (!kv_record_write(&record, out)) {
+        out->size -= checkpoint->is_increment;
         return false;
     }
-    if (string.size > STRING_PIECE_BYTES)
-        checkpoint->value.bytes = string;
+    if (in_pieces)
+        checkpoint->value.bytes = entry_string(kv, entry);
     if (entry->type != TYPE_STRING)
-        begin_row(kv, database, record.key, &record.value.row);
+        write_or_begin_row(kv, database, entry, out);
     return true;
 }
 
@@ -285,11 +297,10 @@ static bool write_piece(struct kv_checkpoint *checkpoint, struct buffer *out, si
 static bool write_value(struct kv *kv, struct buffer *out, size_t size_max)
 {
     struct kv_checkpoint *checkpoint = &kv->checkpoint;
-    if (checkpoint->value.row.root == NULL && checkpoint->value.bytes.size == 0)
-        return true;
+    const uint64_t count = items_count(&checkpoint->value.row);
     if (checkpoint->at.offset < checkpoint->value.bytes.size && !write_piece(checkpoint, out, size_max))
         return false;
-    while (checkpoint->at.rank < items_count(&checkpoint->value.row))
+    while (checkpoint->at.rank < count)
         if ((checkpoint->at.rank == checkpoint->block_end && !begin_block(kv, out)) ||
             !write_piece(checkpoint, out, size_max))
             return false;
@@ -360,7 +371,8 @@ static bool walk(struct kv *kv, struct database *database, uint64_t last_hash, s
             if (!write_entry(kv, database, source->entry, out))
                 return false;
             checkpoint->tied++;
-            if (!write_value(kv, out, size_max))
+            if ((checkpoint->value.row.root != NULL || checkpoint->value.bytes.size > 0) &&
+                !write_value(kv, out, size_max))
                 return false;
         }
         source_next(source);

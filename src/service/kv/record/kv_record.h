@@ -1,6 +1,6 @@
 /* A *record* is a key with its value as bytes. Checkpoints, transfers and loans all consist of records.
  *
- *   record = head (RECORD_HEAD), key, value
+ *   record = head (kv_record_head.h), key, value
  *   value  = the bytes of a string; or u64 count, and so many items of a row
  *   item   = u32 key size, u32 value size, key, value
  *
@@ -17,8 +17,6 @@
 #include "base/buffer.h"
 #include "service/kv/store/kv_entry.h"
 
-struct kv;
-
 enum kv_record_form {
     RECORD_FORM,
     RECORD_FORM_OF_STRINGS, /* in checkpoints of format 1 */
@@ -27,13 +25,6 @@ enum kv_record_form {
     RECORD_FORM_OF_OLD_LOCK,  /* the same */
     RECORD_FORM_OF_OLD_LOAN,
 };
-
-/* The members of struct kv_record that each head has, with their bytes. */
-#define RECORD_HEAD_OF_STRINGS(F) F(key.size, 4) F(value_size, 4) F(version, 8) F(deadline_ms, 8)
-#define RECORD_HEAD(F) RECORD_HEAD_OF_STRINGS(F) F(use, 4) F(type, 1) F(encoding, 1)
-#define RECORD_HEAD_OF_OLD_ENTRY(F) F(type, 1) F(encoding, 1) F(use, 4) F(deadline_ms, 8) F(key.size, 4)
-#define RECORD_HEAD_OF_OLD_LOCK(F) F(key.size, 4)
-#define RECORD_HEAD_OF_OLD_LOAN(F) F(type, 1) F(encoding, 1) F(deadline_ms, 8) F(count, 8)
 
 enum { RECORD_COUNT_SIZE = 8, RECORD_ITEM_HEAD_SIZE = 8 };
 #define RECORD_UNCOUNTED UINT64_MAX
@@ -62,28 +53,12 @@ struct kv_record_position {
     uint64_t offset; /* in its bytes, or in those of a string */
 };
 
-/* It borrows from the entry. */
-struct kv_record kv_record_of(struct kv *kv, const struct entry *entry, enum kv_record_form form);
-
-size_t kv_record_head_size(enum kv_record_form form);
-
-/* --- Writing --- */
-
-/* Appends all but the items. A caller who sends a string in pieces empties value.bytes first. False: the heap is full,
- * and nothing has changed. */
-bool kv_record_write(const struct kv_record *record, struct buffer *out);
-
 /* Appends at most `size` bytes of a string, or of the items before the rank `end`, and moves the position. True: that
  * was all. It also stops when the heap is full. */
 bool kv_record_write_piece(const struct kv_record_value *value, enum kv_record_form form, struct kv_record_position *at,
                            uint64_t end, size_t size, struct buffer *out);
 
-/* --- Reading. The bytes come from a disk or a peer, and false means that they are malformed. --- */
-
-/* Of kv_record_head_size bytes. The key then has only its size. */
-bool kv_record_read_head(const uint8_t *head, enum kv_record_form form, struct kv_record *out);
-
-/* Reads up to the string or the first item, and leaves the rest in value.bytes. */
+/* Reads up to the string or the first item, and leaves the rest in value.bytes. False: the bytes are malformed. */
 bool kv_record_read(struct span bytes, enum kv_record_form form, struct kv_record *out);
 
 /* The bytes of the item that begins with that head, with the head. Not for an old form. */

@@ -1,5 +1,6 @@
 /* The writer and the reader of records. Stored samples pin the bytes of the old forms (old_logs_test.c). */
 #include "service/kv/kv_test.h"
+#include "service/kv/record/kv_record_head.h"
 
 static struct kv_test *test;
 

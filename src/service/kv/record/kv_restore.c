@@ -11,7 +11,7 @@
  * refers to runs of items in the base is *unfinished*: it waits outside the store until the base's entry of that key
  * comes, and those items are then inserted between its own. */
 #include "service/kv/limits/kv_bound.h"
-#include "service/kv/kv_state.h"
+#include "service/kv/record/kv_record_head.h"
 #include "service/kv/lock/kv_lock.h"
 #include "service/kv/shard/kv_shard.h"
 #include "service/kv/tx/tx.h"

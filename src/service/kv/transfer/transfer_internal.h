@@ -21,7 +21,7 @@
 #ifndef LOCKSTEP_SERVICE_KV_TRANSFER_TRANSFER_INTERNAL_H
 #define LOCKSTEP_SERVICE_KV_TRANSFER_TRANSFER_INTERNAL_H
 
-#include "service/kv/record/kv_record.h"
+#include "service/kv/record/kv_record_head.h"
 #include "service/kv/store/kv_row.h"
 #include "service/kv/script/script_rows.h"
 #include "service/kv/transfer/transfer.h"

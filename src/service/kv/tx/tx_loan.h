@@ -24,7 +24,7 @@
 #ifndef LOCKSTEP_SERVICE_KV_TX_LOAN_H
 #define LOCKSTEP_SERVICE_KV_TX_LOAN_H
 
-#include "service/kv/record/kv_record.h"
+#include "service/kv/record/kv_record_head.h"
 #include "service/kv/tx/tx_internal.h"
 #include "service/kv/tx/tx_loan_words.h"
 
