@@ -1,6 +1,8 @@
 /* Grants and the bound (bound.h). */
 #include "service/bound.h"
 
+#include "base/sorted.h"
+
 enum { REFUSAL_MS = 1000, SCRATCH_MIN = 1 << 20 };
 static const uint64_t BYTES_MAX = UINT64_C(1) << 56;
 
@@ -32,10 +34,7 @@ struct ranking {
 
 static void rank(struct ranking *ranking, uint64_t value)
 {
-    uint32_t at = ranking->count++;
-    for (; at > 0 && ranking->values[at - 1] > value; at--)
-        ranking->values[at] = ranking->values[at - 1];
-    ranking->values[at] = value;
+    sorted_insert(ranking->values, ranking->count++, value, listed > added);
 }
 
 /* The greatest value that `count` of them reach; while there are fewer, the least. */

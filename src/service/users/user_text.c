@@ -1,4 +1,5 @@
 /* Reading the text of a user (user.h). */
+#include "base/hex.h"
 #include "base/sha256.h"
 #include "service/users/user.h"
 
@@ -94,14 +95,10 @@ struct consistency user_consistency(struct span text)
 
 void user_hash(struct span password, uint8_t out[USER_HASH_SIZE])
 {
-    static const uint8_t digits[] = "0123456789abcdef";
     uint8_t digest[SHA256_SIZE];
     sha256(password.data, password.size, digest);
     *out++ = '#';
-    for (size_t i = 0; i < sizeof digest; i++) {
-        *out++ = digits[digest[i] >> 4];
-        *out++ = digits[digest[i] & 15];
-    }
+    hex_write(out, span_of(digest, sizeof digest));
 }
 
 bool user_hashes_equal(const uint8_t *one, const uint8_t *other)

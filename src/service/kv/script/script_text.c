@@ -1,4 +1,5 @@
 /* Names of scripts and functions, and the words of a line with #!. */
+#include "base/hex.h"
 #include "base/sha1.h"
 #include "service/kv/script/script.h"
 
@@ -7,13 +8,9 @@ const char *const script_flag_names[SCRIPT_FLAG_COUNT] = {"no-writes", "allow-oo
 
 void script_sha(struct span bytes, uint8_t out[SCRIPT_SHA_SIZE])
 {
-    static const uint8_t digits[] = "0123456789abcdef";
     uint8_t digest[SHA1_SIZE];
     sha1(bytes, digest);
-    for (size_t i = 0; i < SHA1_SIZE; i++) {
-        out[2 * i] = digits[digest[i] / 16];
-        out[2 * i + 1] = digits[digest[i] % 16];
-    }
+    hex_write(out, span_of(digest, sizeof digest));
 }
 
 static uint8_t lower_of(uint8_t c)

@@ -1,5 +1,6 @@
 /* The figures of queues: QUEUE.INFO of one, and QUEUE_SURVEY of a group's, for the dashboard. */
 #include "base/crc32c.h"
+#include "base/hex.h"
 #include "service/kv/types/queue/kv_queue.h"
 #include "service/kv/shard/kv_shard.h"
 #include "service/kv/wait/kv_waiter.h"
@@ -52,7 +53,7 @@ static void answer_key(struct kv_call *call, struct span key)
     char shown[SHOWN_MAX], middle[] = "...01234567...";
     uint32_t sum = crc32c(0, key.data, key.size);
     for (char *digit = middle + sizeof "..." - 1; *digit != '.'; digit++, sum <<= 4)
-        *digit = "0123456789abcdef"[sum >> 28];
+        *digit = hex_digit(sum >> 28);
     memcpy(shown, key.data, head);
     memcpy(shown + head, middle, sizeof middle - 1);
     memcpy(shown + head + sizeof middle - 1, key.data + key.size - tail, tail);

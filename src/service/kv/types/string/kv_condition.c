@@ -2,6 +2,7 @@
  * DIGEST. */
 #include "service/kv/types/string/kv_condition.h"
 
+#include "base/hex.h"
 #include "service/kv/limits/kv_meter.h"
 
 /* The hash is compiled in, so programs that link the library need no further one. */
@@ -22,7 +23,7 @@ static void digest_print(struct span value, char out[DIGEST_SIZE + 1])
 {
     uint64_t hash = XXH3_64bits(value.data, value.size);
     for (int place = DIGEST_SIZE - 1; place >= 0; place--, hash >>= 4)
-        out[place] = "0123456789abcdef"[hash & 15];
+        out[place] = hex_digit(hash);
     out[DIGEST_SIZE] = '\0';
 }
 
