@@ -60,4 +60,5 @@ with_threads() {
 with_threads src/host/real/crew_test.c src/host/real/crew.c
 with_threads src/front/resp/core/front_threads_test.c src/front/resp/core/front_preview.c \
     src/front/resp/core/front_route.c src/front/resp/core/resp_parser.c \
-    src/node/kernel/node_ahead.c src/service/kv/kv.c src/base/heap.c src/base/buffer.c
+    src/node/kernel/node_ahead.c src/service/kv/kv.c src/service/kv/kv_delivered.c src/service/kv/call/kv_execute.c \
+    src/base/heap.c src/base/buffer.c

@@ -6,6 +6,7 @@
 #include "service/kv/limits/kv_room.h"
 #include "service/kv/kv_test.h"
 #include "service/kv/shard/kv_shard.h"
+#include "service/kv/wait/kv_wait_test.h"
 
 enum { STEPS = 20000, KEYS = 40, LINE_SIZE = 8192 };
 static const uint32_t MEMBERS[] = {1};
@@ -147,6 +148,31 @@ static void only_plain_commands_take_the_short_path(void **state)
     kv_test_free(t);
 }
 
+static void a_feature_closes_the_short_path_only_while_it_watches(void **state)
+{
+    (void)state;
+    static const char *const settings[][2] = {
+        {"CONFIGURE notify-keyspace-events 1", "CONFIGURE notify-keyspace-events 0"},
+        {"CONFIGURE maxmemory-policy 1", "CONFIGURE maxmemory-policy 0"},
+    };
+    struct kv_test *t = start(0, 64 << 20, 1);
+    for (size_t i = 0; i < sizeof settings / sizeof *settings; i++) {
+        expect(t, settings[i][0], "+OK|");
+        assert_false(takes_short_path(t, "SET a 1") || takes_short_path(t, "GET a"));
+        expect(t, settings[i][1], "+OK|");
+        assert_true(takes_short_path(t, "SET a 1") && takes_short_path(t, "GET a"));
+    }
+    struct kv_waiters clients;
+    kv_waiters_join(&clients, t);
+    kv_waiters_ask(&clients, 1, "BLPOP list 0");
+    assert_false(takes_short_path(t, "SET a 1"));
+    assert_true(takes_short_path(t, "GET a"));
+    expect(t, "RPUSH list x", ":1|");
+    expect_later(&clients, 1, "*2|$4|list|$1|x|");
+    assert_true(takes_short_path(t, "SET a 1"));
+    kv_test_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -155,6 +181,7 @@ int main(void)
         cmocka_unit_test(both_paths_refuse_the_same_writes),
         cmocka_unit_test(both_paths_count_the_same_work_in_a_busy_group),
         cmocka_unit_test(only_plain_commands_take_the_short_path),
+        cmocka_unit_test(a_feature_closes_the_short_path_only_while_it_watches),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
