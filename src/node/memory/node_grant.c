@@ -16,6 +16,7 @@
  * The bound is what a quorum has granted. So if groups compete for the last room at the same moment, a node that is
  * outvoted can end up above its share; the memory that it keeps beside the data takes that. Where that would not be
  * enough, the node caps the group (node_cap.c). */
+#include "base/panic.h"
 #include "node/memory/grant.h"
 
 #include "base/time.h"
@@ -64,6 +65,7 @@ static uint64_t scratch_of(const struct node *node)
 
 static void propose_answering(struct member *member, uint64_t bytes, uint64_t wanted_index)
 {
+    invariant(grants(member), "MEMORY only a voter of a group with one log grants");
     struct node *node = member->node;
     struct member_grant *state = grant_of(member);
     uint32_t group = member->spec->group;
@@ -160,6 +162,7 @@ static bool catch_up_with_others(struct member *member)
 
 static void answer_want(struct member *member)
 {
+    invariant(is_wanting(member) && !is_proposing(member), "MEMORY an open want gets one answer at a time");
     struct member_grant *state = grant_of(member);
     int64_t now_ns = member->node->now_ns;
     uint64_t wanted = member->memory->wanted_bytes, most = available(member);
@@ -209,6 +212,8 @@ static void put_off_growth(struct member *member)
 
 static void grow_ahead(struct member *member)
 {
+    invariant(!is_wanting(member) && grant_of(member)->lower_to == 0,
+              "MEMORY a grant grows by itself only while nothing else is asked of it");
     uint64_t own = member->memory->own.bytes, bytes = ample(member, available(member));
     put_off_growth(member);
     if (another_is_wanting(member))
@@ -372,6 +377,9 @@ void member_grant_init(struct member *member)
 void member_grant_free(struct member *member)
 {
     member_service_free(member);
+    invariant(grants_of(member->node)->heap_bytes >= grant_of(member)->heap_bytes &&
+                  grants_of(member->node)->surplus_bytes >= grant_of(member)->surplus_bytes,
+              "MEMORY the node's sums include each member");
     grants_of(member->node)->heap_bytes -= grant_of(member)->heap_bytes;
     grants_of(member->node)->surplus_bytes -= grant_of(member)->surplus_bytes;
     grant_of(member)->heap_bytes = grant_of(member)->surplus_bytes = 0;

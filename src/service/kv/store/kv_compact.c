@@ -61,6 +61,7 @@ static bool compact_database(struct kv *kv, struct database *database)
 
 bool kv_compact(struct kv *kv)
 {
+    invariant(!kv->undo.running && kv->overlay == NULL, "KV-STORE blocks are moved between deliveries");
     struct kv_compaction *state = &kv->compaction;
     /* An open checkpoint is no obstacle: it points only into shared rows and large strings, and neither is moved. */
     if (kv->restore.running || (!state->running && !is_due(kv)))

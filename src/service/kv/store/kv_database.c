@@ -18,6 +18,7 @@ struct database *kv_database_create(struct kv *kv)
 
 void kv_database_release(struct kv *kv, struct database *database)
 {
+    invariant(database == NULL || database->users > 0, "KV-STORE a database is released once by each user");
     if (database == NULL || --database->users > 0)
         return;
     items_clear(&database->due);
@@ -31,6 +32,7 @@ void kv_database_release(struct kv *kv, struct database *database)
 
 void kv_database_replace(struct kv *kv, uint32_t db, struct database *database)
 {
+    invariant(database->users > 0, "KV-STORE garbage does not come back");
     if (kv->undo.running)
         kv_undo_note_database(kv, db);
     kv_gone_note_database(kv, db);
@@ -63,6 +65,7 @@ bool kv_database_flush(struct kv *kv, uint32_t db)
 
 void kv_database_swap(struct kv *kv, uint32_t one, uint32_t other)
 {
+    invariant(one < KV_DATABASES && other < KV_DATABASES, "KV-STORE the service's own database keeps its place");
     struct database *first = kv->databases[one], *second = kv->databases[other];
     first->users++;
     second->users++;

@@ -78,6 +78,7 @@ static bool add_mark(struct slot_cell *cell, const struct table *table, uint64_t
 
 bool slot_index_add(struct slot_index *index, const struct table *table, struct span key, uint64_t hash)
 {
+    invariant(slot_index_covers(index, hash), "KV-SLOTS a key is added where the index has been built");
     if (add_mark(&index->root, table, mark_of(slot_of_key(key), hash)))
         return true;
     (void)slot_index_free_some(index, table->heap, &(uint64_t){UINT64_MAX});

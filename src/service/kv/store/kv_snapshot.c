@@ -5,6 +5,7 @@
 
 void kv_snapshot_mark(struct kv *kv, const struct spot *spot, uint64_t bytes)
 {
+    invariant(checkpoint_tracks(kv, spot), "KV-SNAPSHOT only what the base may have is marked");
     struct changes *changes = &kv->databases[spot->db]->changes;
     changes->kept_bytes -= bytes < changes->kept_bytes ? bytes : changes->kept_bytes;
     changes_mark(changes, kv->heap, changes_range_of(changes, spot->hash));
@@ -12,6 +13,8 @@ void kv_snapshot_mark(struct kv *kv, const struct spot *spot, uint64_t bytes)
 
 bool kv_snapshot_keep(struct kv *kv, const struct spot *spot)
 {
+    invariant(kv->checkpoint.running && checkpoint_wants(kv, spot),
+              "KV-SNAPSHOT only what a running checkpoint has yet to write is kept");
     struct database *database = kv->databases[spot->db];
     if (database->saved == NULL)
         database->saved = kv_database_create(kv);

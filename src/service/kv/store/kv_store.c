@@ -219,6 +219,8 @@ struct entry *kv_store_block_with_row(struct kv *kv, uint32_t db, struct entry *
 
 bool kv_store_enter(struct kv *kv, uint32_t db, struct entry *entry, int64_t deadline_ms)
 {
+    invariant(entry_deadline_ms(entry) == KV_NEVER && (deadline_ms == KV_NEVER || entry_has_field(entry)),
+              "KV-STORE a block comes without a deadline, and with the field for the one that it gets");
     struct database *database = kv->databases[db];
     struct spot spot = kv_store_find(kv, db, entry_key(entry));
     if (spot.block != NULL || (deadline_ms != KV_NEVER && !kv_deadlines_reserve(&database->deadlines)) ||
@@ -418,6 +420,7 @@ bool kv_store_hands_over(const struct kv *kv, const struct entry *entry)
 
 const char *kv_store_put_back(struct kv *kv, struct spot *spot, struct entry *block, int64_t deadline_ms)
 {
+    invariant(entry_has_field(block) && block->type == TYPE_STRING, "KV-UNDO only a large string is taken over");
     _Static_assert(LARGE_STRING_BYTES >= (int)ENTRY_LARGE, "such a block has the field for a deadline");
     invariant(spot->block == NULL, "KV-UNDO what came after a deletion has been undone before it");
     if (deadline_ms != KV_NEVER && !kv_deadlines_reserve(&kv->databases[spot->db]->deadlines))
@@ -450,8 +453,10 @@ const char *kv_store_resize(struct kv *kv, struct spot *spot, uint64_t value_siz
 {
     bool exists = spot->entry != NULL;
     size_t old_size = exists ? entry_value_size(spot->entry) : 0;
+    invariant(!exists || spot->entry->type == TYPE_STRING, "KV-STORE only a string is resized");
     if (value_size > ENTRY_VALUE_SIZE_MAX)
         return KV_ERROR_SIZE;
+    invariant(offset + size <= value_size, "KV-STORE a patch lies within its string");
     if (exists && kv->undo.running)
         kv_undo_note_patch(kv, spot, offset < value_size ? offset : value_size,
                            value_size < old_size ? old_size : size);
@@ -467,6 +472,7 @@ struct items kv_store_take_row(struct kv *kv, struct spot *spot)
 {
     struct entry *entry = spot->entry;
     struct items row = entry_items(kv, entry);
+    invariant(entry->type != TYPE_STRING, "KV-STORE a string has no row to take");
     if (kv->undo.running) {
         kv_undo_note(kv, spot);
         entry->noted = true;
@@ -501,6 +507,7 @@ static bool awaits_row(const struct kv *kv, const struct entry *entry, size_t ro
 void kv_store_give_row(struct kv *kv, struct spot *spot, struct items row, enum kv_type type, enum kv_encoding encoding,
                        int64_t deadline_ms)
 {
+    invariant(type != TYPE_STRING && type < TYPE_COUNT, "KV-STORE a row has a type of rows");
     size_t room = room_for_row(spot->db, spot->key.size, &row);
     struct entry *entry = spot->entry;
     if (awaits_row(kv, entry, room, deadline_ms)) {
@@ -530,6 +537,7 @@ const char *kv_store_assign(struct kv *kv, struct spot *spot, const struct entry
 
 const char *kv_store_set_deadline(struct kv *kv, struct spot *spot, int64_t deadline_ms, uint64_t bytes_max)
 {
+    invariant(spot->entry != NULL, "KV-STORE only an existing key gets a deadline");
     if (spot->entry->type != TYPE_STRING)
         return kv_store_assign(kv, spot, spot->entry, deadline_ms, bytes_max);
     if (kv->undo.running)
@@ -556,6 +564,7 @@ const char *kv_store_drop(struct kv *kv, struct spot *spot)
         report(kv, spot, STORE_EXPIRED);
     report(kv, spot, STORE_CHANGED);
     kv_gone_note(kv, spot);
+    invariant(kv->databases[spot->db]->bytes >= block_charge(spot->block), "KV-STORE each entry has been charged for");
     charge(kv, spot, block_charge(spot->block), 0);
     unindex(kv, spot);
     kv_table_remove(kv->databases[spot->db]->table, spot->hash, spot->block);

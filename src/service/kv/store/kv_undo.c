@@ -22,6 +22,7 @@ enum { STEP_CHARGE = 128, PATH_CHARGE = 4096 /* for the blocks that a change of 
 static struct undo_step *step_add_block(struct kv *kv, enum step_kind kind, const struct spot *spot, struct entry *old,
                                         size_t size)
 {
+    invariant(kv->undo.running, "KV-UNDO steps are noted between begin and end");
     struct undo_step *step = heap_alloc(kv->heap, sizeof *step);
     invariant(step != NULL, "KV-UNDO the heap has the room that the limit of the data leaves");
     *step = (struct undo_step){.before = kv->undo.last,
@@ -159,6 +160,7 @@ static void step_free(struct kv *kv, struct undo_step *step, bool undone)
 void kv_store_undo_end(struct kv *kv, bool keep, store_finder *find)
 {
     struct kv_undo *undo = &kv->undo;
+    invariant(undo->depth > 0, "KV-UNDO each end has its begin");
     const struct undo_step *mark = undo->marks[--undo->depth];
     if (keep && undo->depth > 0)
         return; /* its steps now belong to the outer one */

@@ -6,6 +6,8 @@
 void tx_count(struct kv *kv)
 {
     kv->tx.parts = kv_row_count(kv, TX_PARTS);
+    invariant(kv->tx.prepared <= kv->tx.hiding && kv->tx.hiding <= kv->tx.parts,
+              "KV-TX the prepared parts are among those that hide drafts, and those among all");
     kv->tx.gated = kv->tx.parts > 0 || kv_row_count(kv, TX_DEFERRING) > 0;
     kv_set_watcher(kv, WATCHER_TRANSACTIONS, kv->tx.gated);
     kv->tx.busy = kv->tx.parts > 0 || kv_row_count(kv, TX_LETTERS) > 0 || kv_row_count(kv, TX_DETAINED) > 0;

@@ -117,6 +117,8 @@ static int64_t first_deadline_ms(struct kv *kv, const struct entry *entry)
 void draft_store(struct kv *kv, struct tx_part *part, uint32_t epoch, const struct spot *spot,
                  const struct entry *committed, uint64_t *copied)
 {
+    invariant(spot->db < KV_DATABASES && !part->blind,
+              "KV-TX drafts are of keys of clients, and a blind part has none");
     const struct place place = {part->id, spot->db, spot->key};
     struct draft old = {.outdated_ms = first_deadline_ms(kv, committed)};
     bool known = draft_find(kv, part->id, spot->db, spot->key, &old);

@@ -60,6 +60,8 @@ static struct tx_exclusive held_by(const struct kv *kv, struct tx_id id)
 
 void exclusive_take(struct kv *kv, struct tx_id id)
 {
+    invariant(kv->tx.parts == part_find(kv, id, &(struct tx_part){0}),
+              "KV-TX no other part exists beside an exclusive one");
     transfer_interrupt(kv);
     kv->tx.exclusive = held_by(kv, id);
     store(kv);

@@ -51,6 +51,9 @@ static void count_out(struct kv *kv, struct tx_id id)
     struct tx_part stored;
     if (!part_find(kv, id, &stored))
         return;
+    invariant(kv->tx.prepared >= (stored.state == TX_PREPARED) && kv->tx.hiding >= part_hides(&stored) &&
+                  kv->tx.shared_bytes >= stored.shared_bytes,
+              "KV-TX each stored part has been counted");
     kv->tx.prepared -= stored.state == TX_PREPARED;
     kv->tx.hiding -= part_hides(&stored);
     kv->tx.shared_bytes -= stored.shared_bytes;
@@ -194,6 +197,8 @@ static void note_released(struct kv *kv)
 
 void part_end(struct kv *kv, const struct tx_part *part, bool commits)
 {
+    invariant(!commits || part->state == TX_PREPARED || part->home == kv->shard.group,
+              "KV-TX a part commits at its home, or after it was prepared");
     if (commits && part->home != kv->shard.group)
         history_note_commit(kv, part);
     if (kv->tx.exclusive.held)

@@ -182,6 +182,7 @@ static bool has_votes(struct kv_call *call, struct tx_part *part)
 
 static void decide(struct kv *kv, const struct tx_part *part, const struct tx_step *step)
 {
+    invariant(part->home == kv->shard.group && part->no == 0, "KV-TX only the home decides, and not against a vote");
     struct span others = step->others;
     for (const uint8_t *other; (other = span_take(&others, 4)) != NULL;) {
         if ((load_u32(other) & SPEECH_CONNECTOR) != 0 || rule_is_off(kv->spec, TX_DECISION_NOT_KEPT))

@@ -61,9 +61,11 @@ static const struct entry *committed_entry(struct kv *kv, uint32_t db, struct sp
 
 static void stand_in(struct kv *kv, uint32_t db)
 {
+    invariant(db < KV_DATABASES, "KV-TX the service's own database has no copies");
     if (kv->tx.spares[db] == NULL)
         kv->tx.spares[db] = kv_database_create(kv);
     invariant(kv->tx.spares[db] != NULL, "KV-TX room for empty databases was seen to");
+    invariant(kv->tx.spares[db]->table->count == 0, "KV-TX a workspace begins empty");
     kv->tx.spares[db]->has_copies = true;
     kv->tx.workspace->real[db] = kv->databases[db];
     kv->databases[db] = kv->tx.spares[db];
@@ -492,6 +494,12 @@ static void install(struct kv *kv, const struct spot *spot, struct kv_telling *t
     kv->databases[spot->db] = spare;
 }
 
+static bool is_locked_by_another(const struct kv *kv, const struct tx_part *part, struct span key)
+{
+    struct span holder;
+    return kv_row_get(kv, TX_LOCKS, tx_name_key(key), &holder) && !tx_id_equal(tx_id_load(holder.data), part->id);
+}
+
 /* Who decides, and has had no keys here before, needs neither locks nor drafts. */
 static void keep(struct kv *kv, struct tx_part *part, struct span notices, struct kv_telling *telling)
 {
@@ -503,6 +511,7 @@ static void keep(struct kv *kv, struct tx_part *part, struct span notices, struc
         struct spot spot = spot_of(kv, touched);
         if (tx_is_guest(kv, spot.key))
             continue;
+        invariant(!is_locked_by_another(kv, part, spot.key), "KV-TX a step that has met a lock keeps nothing");
         spot.db = exclusive_place(kv, spot.db);
         if (!at_once && !(part->driven && rule_is_off(kv->spec, SCRIPT_READS_UNLOCKED) && !has_changed(&spot, touched)))
             part_lock(kv, part, spot.key);
@@ -588,6 +597,7 @@ static bool needs_keys_only(const struct kv *kv, const struct tx_step *step)
 
 bool workspace_run(struct kv_call *call, const struct tx_step *step, struct tx_part *part)
 {
+    invariant(call->kv->tx.workspace == NULL, "KV-TX one step runs at a time");
     struct kv *kv = call->kv;
     struct workspace space = {
         .step = step, .touched.pool = &kv->pool, .guests.pool = &kv->pool, .wanted.heap = kv->heap};
