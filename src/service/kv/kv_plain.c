@@ -15,8 +15,7 @@ static bool is_quiet(const struct kv *kv, const struct delivery *delivery)
 {
     int64_t busy_until_ns = delivery->read ? kv->meter.read_busy_until_ns : kv->meter.busy_until_ns;
     return (kv->watchers == 0 || (delivery->read && kv->watchers == WATCHER_WAITERS)) &&
-           kv->shard.transfer.number == 0 && (delivery->level == 0 || delivery->level >= LEVEL_BOUNDS) &&
-           busy_until_ns <= delivery->time_ns;
+           (delivery->level == 0 || delivery->level >= LEVEL_BOUNDS) && busy_until_ns <= delivery->time_ns;
 }
 
 static bool get(struct kv *kv, const struct spot *spot, struct buffer *reply)

@@ -4,8 +4,8 @@
  * together cost more than a look-up. While none of these has anything to do, the two commands skip them.
  *
  * The state, the answer and the figures must be exactly those of the long path. Members may take different paths for
- * the same command, since only some of them want notices. So a feature that concerns every command needs a condition in
- * kv_plain.c. kv_plain_test.c compares the two paths. */
+ * the same command, since only some of them want notices. So a feature that concerns every command needs a bit in
+ * kv.watchers (kv_state.h). kv_plain_test.c compares the two paths. */
 #ifndef LOCKSTEP_SERVICE_KV_PLAIN_H
 #define LOCKSTEP_SERVICE_KV_PLAIN_H
 

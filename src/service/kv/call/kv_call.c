@@ -64,7 +64,7 @@ const char *kv_type_name(enum kv_type type)
     return names[type];
 }
 
-const char *kv_store_patch(struct kv_call *call, struct spot *spot, uint64_t value_size, uint64_t offset, uint64_t size)
+const char *kv_call_patch(struct kv_call *call, struct spot *spot, uint64_t value_size, uint64_t offset, uint64_t size)
 {
     size_t old_size = spot->entry != NULL ? entry_value_size(spot->entry) : 0;
     /* What the service does by itself must not be stopped. */

@@ -142,12 +142,11 @@ bool kv_call_holds(struct kv_call *call, const struct spot *spot, enum kv_type t
 const char *kv_type_name(enum kv_type type);
 
 /* kv_store_set and kv_store_resize, within the limits of the command. */
-static inline const char *kv_store_put(struct kv_call *call, struct spot *spot, struct span value, int64_t deadline_ms)
+static inline const char *kv_call_put(struct kv_call *call, struct spot *spot, struct span value, int64_t deadline_ms)
 {
     return kv_store_set(call->kv, spot, value, deadline_ms, call->bytes_max);
 }
-const char *kv_store_patch(struct kv_call *call, struct spot *spot, uint64_t value_size, uint64_t offset,
-                           uint64_t size);
+const char *kv_call_patch(struct kv_call *call, struct spot *spot, uint64_t value_size, uint64_t offset, uint64_t size);
 
 /* Deletes a key and notifies "del", if it exists. False after an answered error. */
 bool kv_call_delete(struct kv_call *call, struct spot *spot);

@@ -3,6 +3,7 @@
 #include "service/kv/dump/kv_dump.h"
 #include "service/kv/dump/rdb_foreign.h"
 #include "service/kv/dump/rdb_queue.h"
+#include "service/kv/store/kv_snapshot.h"
 #include "service/kv/types/hash/kv_hash.h"
 #include "service/kv/store/kv_use.h"
 #include "service/kv/types/list/kv_list.h"
@@ -98,7 +99,7 @@ static bool put_string(struct restoring *restoring, struct span string)
     if (restoring->reader.rest.size > 0)
         return false;
     if (!is_over(restoring, restoring->deadline_ms))
-        restoring->error = kv_store_put(restoring->call, &spot, string, restoring->deadline_ms);
+        restoring->error = kv_call_put(restoring->call, &spot, string, restoring->deadline_ms);
     return restoring->error == NULL;
 }
 
@@ -265,7 +266,7 @@ static void store(struct restoring *restoring)
         kv_value_store(call, restoring->key, &restoring->value, restoring->deadline_ms, NULL);
     struct spot spot = kv_call_find(call, restoring->key);
     if (spot.entry != NULL) {
-        kv_checkpoint_set_use(call->kv, &spot, use_of(restoring));
+        kv_snapshot_set_use(call->kv, &spot, use_of(restoring));
         kv_notify(call->kv, &spot, NOTIFY_GENERIC, "restore");
     }
 }

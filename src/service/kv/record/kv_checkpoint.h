@@ -71,14 +71,6 @@ void kv_make_room(struct kv *kv, uint64_t bytes);
 
 /* Writes a block that it wants now, so the key must then change without fail. False: the block has to be kept. */
 bool kv_checkpoint_write_early(struct kv *kv, const struct spot *spot);
-/* Takes that block, which leaves the store, into the checkpoint. False when the heap is full. */
-bool kv_checkpoint_keep(struct kv *kv, const struct spot *spot);
-
-/* A key that it tracks is about to change, which outdates so many bytes of the base. */
-void kv_checkpoint_mark(struct kv *kv, const struct spot *spot, uint64_t bytes);
-
-/* Sets entry.use of an existing key, which is no new version. */
-void kv_checkpoint_set_use(struct kv *kv, const struct spot *spot, uint32_t use);
 
 void kv_restore_begin(void *self);
 bool kv_restore_next(void *self, struct span bytes);

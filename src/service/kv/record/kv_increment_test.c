@@ -1,6 +1,7 @@
 /* Incremental checkpoints: an increment with its base is the state that a whole checkpoint would be. */
 #include "base/test_seed.h"
 #include "service/kv/kv_families_test.h"
+#include "service/kv/store/kv_snapshot.h"
 
 enum { KEYS = 20000, COLD_KEYS = 200 };
 
@@ -212,7 +213,7 @@ static void test_expiry_and_use(void **state)
     kv_test_base(pair.t, &pair.base);
     kv_test_pass(pair.t, 10000);
     struct spot spot = kv_store_find(pair.t->kv, 0, span_string("key:199"));
-    kv_checkpoint_set_use(pair.t->kv, &spot, spot.entry->use + 1);
+    kv_snapshot_set_use(pair.t->kv, &spot, spot.entry->use + 1);
     do {
         kv_test_tick(pair.t);
         expect_same(&pair);

@@ -44,7 +44,6 @@ void kv_shard_store(struct kv *kv)
     for (uint32_t i = 0; i < shard->split.ready.count; i++, at += 4)
         store_u32(at, shard->split.ready.nodes[i]);
     kv_row_put(kv, ROW, (struct item_key){0}, span_of(bytes, (size_t)(at - bytes)));
-    kv_set_watcher(kv, WATCHER_TRANSFER, shard->transfer.number != 0);
 }
 
 void kv_shard_load(struct kv *kv)

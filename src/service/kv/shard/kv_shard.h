@@ -28,7 +28,7 @@
  *     kv_claims.c  the prefixes of other groups
  *     kv_split.c   the commands of a split
  *     kv_shed.c    dropping the keys of other slots
- *     kv_slots.c   the index of keys by slot
+ *     kv_slots.c   building the index of keys by slot, and asking it
  *     kv_count.c   which keys a command sees, and how many
  *     kv_whole.c   commands without keys */
 #ifndef LOCKSTEP_SERVICE_KV_SHARD_KV_SHARD_H

@@ -120,7 +120,7 @@ static bool stage_entry(struct kv *kv, struct span body, enum kv_record_form for
         if (record.type != TYPE_STRING)
             put_row(kv, &spot, &record);
         else
-            invariant(kv_store_put(&call, &spot, record.value.bytes, record.deadline_ms) == NULL,
+            invariant(kv_call_put(&call, &spot, record.value.bytes, record.deadline_ms) == NULL,
                       "KV-TRANSFER the heap has the room that the limit of the data leaves");
         spot.block->use = record.use;
     }

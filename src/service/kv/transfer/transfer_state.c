@@ -50,6 +50,7 @@ void transfer_store(struct kv *kv)
 #undef STORE
     memcpy(at, shard->transfer.prefix.bytes, KEY_PREFIX_SIZE_MAX);
     kv_row_put(kv, ROW, (struct item_key){0}, span_of(bytes, FIELDS_SIZE + (size_t)shard->transfer.prefix.size));
+    kv_set_watcher(kv, WATCHER_TRANSFER, shard->transfer.number != 0);
     kv_leases_load(kv); /* those of a closed slice are not counted down */
 }
 

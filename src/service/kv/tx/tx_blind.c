@@ -63,8 +63,8 @@ static void execute(struct kv *kv, struct span commands, int64_t began_ms)
         kv->figures.commands.updates += !(write.is_part && was_part);
         struct spot spot = kv_store_find(kv, write.db, write.key);
         kv->change_counted = false;
-        const char *error = kv_store_put(&call, &spot, write.value,
-                                         write.life_ms > 0 ? began_ms + write.life_ms : KV_NEVER);
+        const char *error = kv_call_put(&call, &spot, write.value,
+                                        write.life_ms > 0 ? began_ms + write.life_ms : KV_NEVER);
         invariant(error == NULL, "KV-TX the heap has the room that the limit of the data leaves");
         kv_notify(kv, &spot, NOTIFY_STRING, "set");
         if (write.life_ms > 0)

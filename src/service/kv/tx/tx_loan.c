@@ -283,7 +283,7 @@ static const char *put(struct loans *loans, struct kv_call *call, struct spot *s
     if (record->deadline_ms <= call->kv->now_ms)
         return kv_store_drop(call->kv, spot);
     if (record->type == TYPE_STRING)
-        return kv_store_put(call, spot, record->value.bytes, record->deadline_ms);
+        return kv_call_put(call, spot, record->value.bytes, record->deadline_ms);
     kv_store_give_row(call->kv, spot, items_copy(&record->value.row), (enum kv_type)record->type,
                       (enum kv_encoding)record->encoding, record->deadline_ms);
     if (loan_has_mark(lent, LOAN_IN_PIECES) && meter != NULL) /* it shares the row with a stash */

@@ -93,7 +93,7 @@ void stash_put_outgoing(struct kv *kv, struct tx_part *part, struct tx_parcelled
         kv_store_give_row(kv, &stash.spot, value.row, TYPE_LIST, is_hashed ? ENCODING_INDEXED : ENCODING_PACKED,
                           KV_NEVER);
     else
-        invariant(kv_store_put(&call, &stash.spot, value.bytes, KV_NEVER) == NULL,
+        invariant(kv_call_put(&call, &stash.spot, value.bytes, KV_NEVER) == NULL,
                   "KV-TX the heap has the room that the limit of the data leaves");
     part->shared_bytes += shared_bytes;
     stash_close(kv, &stash, shared_bytes);
@@ -168,7 +168,7 @@ static void take_items(struct kv *kv, enum kv_record_form form, struct tx_id id,
     stash_close(kv, &stash, 0);
     /* If any item was complete, the rest is the end of this piece. */
     if (rest.size < entry_value_size(bytes->entry))
-        invariant(kv_store_put(&call, bytes, kv_key_name(item.value, item.value.size - rest.size), KV_NEVER) == NULL,
+        invariant(kv_call_put(&call, bytes, kv_key_name(item.value, item.value.size - rest.size), KV_NEVER) == NULL,
                   "KV-TX the heap has the room that the limit of the data leaves");
 }
 
@@ -180,7 +180,7 @@ static const char *append(struct kv *kv, enum kv_record_form form, struct tx_id 
     uint64_t before = bytes->entry != NULL ? entry_value_size(bytes->entry) : 0, after = before + piece.size;
     if (!kv_meter_allows(kv, kv->bytes, 2 * piece.size, 0) || !kv_store_has_room(kv, 2 * after + KV_ROOM_MIN))
         return KV_ERROR_MEMORY;
-    const char *error = kv_store_patch(&call, bytes, after, before, piece.size);
+    const char *error = kv_call_patch(&call, bytes, after, before, piece.size);
     if (error != NULL)
         return error;
     memcpy(entry_string_bytes(kv, bytes->entry) + before, piece.data, piece.size);

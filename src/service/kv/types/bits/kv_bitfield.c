@@ -43,7 +43,7 @@ static bool field_set(struct kv_call *call, struct target *target, struct bit_fi
     if (old.size >= target->size_min && field_get(field, old) == value)
         return true;
     uint64_t size = old.size > target->size_min ? old.size : target->size_min, first = field.offset / 8;
-    if (kv_call_failed(call, kv_store_patch(call, &target->spot, size, first, field_end_bytes(field) - first)))
+    if (kv_call_failed(call, kv_call_patch(call, &target->spot, size, first, field_end_bytes(field) - first)))
         return false;
     uint8_t *bytes = entry_string_bytes(call->kv, target->spot.entry);
     for (uint64_t at = field.offset + field.bits, rest = (uint64_t)value; at-- > field.offset; rest >>= 1) {

@@ -240,7 +240,7 @@ static bool store_combined(struct kv_call *call, enum operation operation, struc
     else
         while (kv_call_more(call))
             combine(operation, result, next_source(call));
-    const char *error = kv_store_put(call, target, span_of(result, sizes.greatest), KV_NEVER);
+    const char *error = kv_call_put(call, target, span_of(result, sizes.greatest), KV_NEVER);
     heap_free(call->kv->heap, result);
     if (error == NULL)
         kv_notify(call->kv, target, NOTIFY_STRING, "set");

@@ -23,7 +23,7 @@ static uint64_t sparse_size_max(const struct kv_call *call)
 
 static const char *store(struct kv_call *call, struct spot *spot, const struct hll *hll)
 {
-    return kv_store_put(call, spot, span_of(hll->bytes, hll->size), spot_deadline_ms(spot));
+    return kv_call_put(call, spot, span_of(hll->bytes, hll->size), spot_deadline_ms(spot));
 }
 
 static const char *add_in_place(struct kv_call *call, struct spot *spot, bool *changed)
@@ -32,7 +32,7 @@ static const char *add_in_place(struct kv_call *call, struct spot *spot, bool *c
         struct hll_mark mark = hll_mark_of(kv_call_next(call));
         if (hll_dense_has(spot_string(call->kv, spot).data, mark))
             continue;
-        const char *error = *changed ? NULL : kv_store_patch(call, spot, HLL_DENSE_SIZE, 0, HLL_DENSE_SIZE);
+        const char *error = *changed ? NULL : kv_call_patch(call, spot, HLL_DENSE_SIZE, 0, HLL_DENSE_SIZE);
         if (error != NULL)
             return error;
         hll_dense_put(entry_string_bytes(call->kv, spot->entry), mark);

@@ -151,7 +151,7 @@ static bool store(struct kv_call *call, const struct increment *increment, struc
     char text[KV_FLOAT_SIZE_MAX];
     size_t size = increment->is_real ? kv_float_print(call->kv, text, value.real)
                                      : number_print_i64(text, value.integer);
-    if (kv_call_failed(call, kv_store_put(call, spot, span_of(text, size), deadline_ms)))
+    if (kv_call_failed(call, kv_call_put(call, spot, span_of(text, size), deadline_ms)))
         return false;
     kv_notify(call->kv, spot, NOTIFY_STRING, increment->is_real ? "incrbyfloat" : "incrby");
     if (expires || deadline_ms != old_ms)

@@ -4,7 +4,7 @@
 /* Puts the text of a number under a key that keeps its deadline. False after an answered error. */
 static bool put_number(struct kv_call *call, struct spot *spot, const char *text, size_t size, const char *event)
 {
-    if (kv_call_failed(call, kv_store_put(call, spot, span_of(text, size), spot_deadline_ms(spot))))
+    if (kv_call_failed(call, kv_call_put(call, spot, span_of(text, size), spot_deadline_ms(spot))))
         return false;
     kv_notify(call->kv, spot, NOTIFY_STRING, event);
     return true;

@@ -14,7 +14,7 @@ static void write_part(struct kv_call *call, struct spot *spot, uint64_t offset,
     uint64_t size = spot->entry == NULL ? 0 : entry_value_size(spot->entry);
     if (size < offset + part.size)
         size = offset + part.size;
-    if (kv_call_failed(call, kv_store_patch(call, spot, size, offset, part.size)))
+    if (kv_call_failed(call, kv_call_patch(call, spot, size, offset, part.size)))
         return;
     if (part.size > 0)
         memcpy(entry_string_bytes(call->kv, spot->entry) + offset, part.data, part.size);

@@ -15,7 +15,7 @@ static bool answer_string(struct kv_call *call, const struct spot *spot)
 /* False after an answered error. */
 static bool set_string(struct kv_call *call, struct spot *spot, struct span value, int64_t deadline_ms)
 {
-    if (kv_call_failed(call, kv_store_put(call, spot, value, deadline_ms)))
+    if (kv_call_failed(call, kv_call_put(call, spot, value, deadline_ms)))
         return false;
     kv_notify(call->kv, spot, NOTIFY_STRING, "set");
     return true;
