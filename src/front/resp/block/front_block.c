@@ -6,7 +6,7 @@
 #include "front/resp/block/block_state.h"
 #include "front/resp/tx/span_wait.h"
 #include "front/resp/block/span_words.h"
-#include "front/resp/groups/front_group.h"
+#include "front/resp/core/front_directory.h"
 #include "front/resp/core/front_text.h"
 #include "service/kv/limits/kv_room.h"
 

@@ -3,7 +3,7 @@
  * What follows such a request waits for its answer, unless both subscribe. GROUP.ASK also waits for those before it,
  * so the answer that makes a connection listen is in its output before the first push. */
 #include "front/resp/block/block_state.h"
-#include "front/resp/groups/front_group.h"
+#include "front/resp/core/front_directory.h"
 #include "front/resp/groups/front_lesson.h"
 #include "service/registry.h"
 

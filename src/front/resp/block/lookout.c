@@ -5,7 +5,7 @@
 #include "base/time.h"
 #include "front/resp/block/block_state.h"
 #include "front/resp/core/front_text.h"
-#include "front/resp/groups/front_group.h"
+#include "front/resp/core/front_directory.h"
 #include "node/node_shards.h"
 #include "service/kv/wait/kv_ready.h"
 

@@ -4,7 +4,7 @@
 #include "access/broker_link.h"
 #include "front/resp/core/front_errand.h"
 #include "front/resp/core/front_text.h"
-#include "front/resp/groups/front_group.h"
+#include "front/resp/core/front_directory.h"
 #include "service/broker/broker_wire.h"
 
 _Static_assert(OP_MQTT_END - OP_MQTT_SESSIONS == BROKER_OP_END - BROKER_OP_SESSIONS, "both lists have the same order");

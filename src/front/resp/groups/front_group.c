@@ -3,7 +3,7 @@
  * The words are put into the form that the directory takes (service/directory/kv_groups.h); what the replicated state
  * decides is checked there. All that only look are linearizable reads of the whole directory, of which
  * front_group_answer makes what the client gets. GROUP.CREATE is in front_group_create.c. */
-#include "front/resp/groups/front_group.h"
+#include "front/resp/core/front_directory.h"
 #include "access/broker_link.h"
 #include "base/time.h"
 #include "contract/reply_read.h"

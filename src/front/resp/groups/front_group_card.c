@@ -1,5 +1,5 @@
 /* What clients get of the directory of groups: names, cards, enrolled clients. */
-#include "front/resp/groups/front_group.h"
+#include "front/resp/core/front_directory.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/groups/groups_state.h"
 #include "front/resp/members/membership.h"

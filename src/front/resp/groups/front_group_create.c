@@ -3,7 +3,7 @@
  * checked where the command is delivered (service/directory/kv_groups.h). */
 #include "front/resp/shards/all_shards.h"
 #include "front/resp/shards/shard_prefix.h"
-#include "front/resp/groups/front_group.h"
+#include "front/resp/core/front_directory.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/members/membership.h"
 #include "front/resp/topics/topics.h"

@@ -1,5 +1,5 @@
 /* GROUP.SPLIT: starts one split of a shard. Here its words are read; the node and the directory judge them. */
-#include "front/resp/groups/front_group.h"
+#include "front/resp/core/front_directory.h"
 #include "front/resp/core/front_text.h"
 #include "node/node_transfers.h"
 

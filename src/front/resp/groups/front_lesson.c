@@ -2,7 +2,7 @@
 #include "front/resp/groups/front_lesson.h"
 
 #include "front/resp/core/front_errand.h"
-#include "front/resp/groups/front_group.h"
+#include "front/resp/core/front_directory.h"
 #include "front/resp/core/front_text.h"
 #include "service/registry.h"
 #include "service/topic/topic.h"

@@ -11,7 +11,7 @@
 #include "front/resp/core/topology/front_copies.h"
 #include "front/resp/info/front_clock.h"
 #include "front/resp/config/front_config.h"
-#include "front/resp/groups/front_group.h"
+#include "front/resp/core/front_directory.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/info/info_state.h"
 #include "front/resp/sentinel/sentinel.h"

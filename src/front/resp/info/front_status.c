@@ -6,7 +6,7 @@
 #include "front/resp/cluster/cluster.h"
 #include "front/resp/core/topology/front_copies.h"
 #include "front/resp/info/front_clock.h"
-#include "front/resp/groups/front_group.h"
+#include "front/resp/core/front_directory.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/info/info_state.h"

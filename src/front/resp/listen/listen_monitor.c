@@ -5,7 +5,7 @@
 #include "base/time.h"
 #include "front/resp/cluster/cluster.h"
 #include "front/resp/core/front_errand.h"
-#include "front/resp/groups/front_group.h"
+#include "front/resp/core/front_directory.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/core/front_wrapper.h"
 #include "service/kv/call/notice_flags.h"

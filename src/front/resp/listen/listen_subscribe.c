@@ -1,7 +1,7 @@
 /* Subscribers (listening.h). Their commands go through the log of `default` (service/kv/listen), and the audiences
  * follow as these are delivered: so just those get a message whom its PUBLISH has counted. */
 #include "front/resp/listen/cluster_events.h"
-#include "front/resp/groups/front_group.h"
+#include "front/resp/core/front_directory.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/handover/handover_client.h"
 #include "front/resp/listen/listen_events.h"

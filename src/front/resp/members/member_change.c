@@ -1,5 +1,5 @@
 /* The commands that change a roster (membership.h). Here their words are read; node/ judges them. */
-#include "front/resp/groups/front_group.h"
+#include "front/resp/core/front_directory.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/members/membership.h"
 #include "node/capabilities.h"

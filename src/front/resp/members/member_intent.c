@@ -1,6 +1,6 @@
 /* MEMBER.INTEND (member_intent.h). */
 #include "access/figure_writer.h"
-#include "front/resp/groups/front_group.h"
+#include "front/resp/core/front_directory.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/members/members_state.h"
 #include "front/resp/members/membership.h"

@@ -4,7 +4,7 @@
 
 #include "base/number.h"
 #include "front/resp/core/front_errand.h"
-#include "front/resp/groups/front_group.h"
+#include "front/resp/core/front_directory.h"
 #include "service/kv/kv_exec.h"
 #include "service/kv/call/kv_value.h"
 

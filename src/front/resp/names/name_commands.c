@@ -8,7 +8,7 @@
 #include "base/number.h"
 #include "contract/reply.h"
 #include "front/resp/core/front_errand.h"
-#include "front/resp/groups/front_group.h"
+#include "front/resp/core/front_directory.h"
 #include "service/names/names_answer.h"
 #include "service/names/names_request.h"
 

@@ -3,7 +3,7 @@
 
 #include "base/error.h"
 #include "front/resp/core/front_text.h"
-#include "front/resp/groups/front_group.h"
+#include "front/resp/core/front_directory.h"
 #include "node/capabilities.h"
 #include "node/node_balance.h"
 #include "node/node_repair.h"

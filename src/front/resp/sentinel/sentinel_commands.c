@@ -5,7 +5,7 @@
 #include "base/number.h"
 #include "base/time.h"
 #include "contract/text.h"
-#include "front/resp/groups/front_group.h"
+#include "front/resp/core/front_directory.h"
 #include "front/resp/cluster/front_referral.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/sentinel/sentinel.h"

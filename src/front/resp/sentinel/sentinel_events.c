@@ -3,7 +3,7 @@
  * A subscription to events must work without a quorum, so it does not go through the log. The connection joins the
  * usual audiences, but not AUDIENCE_SUBSCRIBERS (listener_is_local). If it subscribes to something else later, it
  * becomes an ordinary subscriber, and goes on getting the events. */
-#include "front/resp/groups/front_group.h"
+#include "front/resp/core/front_directory.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/sentinel/sentinel.h"
 #include "front/resp/sentinel/sentinel_state.h"

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "front/resp/config/front_config.h"
-#include "front/resp/groups/front_group.h"
+#include "front/resp/core/front_directory.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/shards/shard_request.h"
 #include "node/capabilities.h"

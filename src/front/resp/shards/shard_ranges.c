@@ -2,7 +2,7 @@
  * will be when the running transfers have ended. */
 #include "contract/level.h"
 #include "front/resp/core/front_text.h"
-#include "front/resp/groups/front_group.h"
+#include "front/resp/core/front_directory.h"
 #include "front/resp/shards/shard_request.h"
 #include "node/node_copy.h"
 #include "service/directory/directory_transfers.h"

@@ -6,7 +6,7 @@
 #ifndef LOCKSTEP_FRONT_TOPICS_TOPICS_H
 #define LOCKSTEP_FRONT_TOPICS_TOPICS_H
 
-#include "front/resp/groups/front_group.h"
+#include "front/resp/core/front_directory.h"
 #include "node/node_topics.h"
 
 /* Is it a GROUP.CREATE with SERVICE topic? */

@@ -6,7 +6,7 @@
 #include "base/time.h"
 #include "front/resp/block/block_state.h"
 #include "front/resp/block/span_words.h"
-#include "front/resp/groups/front_group.h"
+#include "front/resp/core/front_directory.h"
 #include "front/resp/shards/shard_usage.h"
 #include "front/resp/listen/listen_unnoticed.h"
 #include "front/resp/tx/tx.h"

@@ -4,7 +4,7 @@
  * that has been aborted stays with its connection and refuses everything until the client ends it, so that no command
  * of a pipeline takes effect by itself. */
 #include "base/time.h"
-#include "front/resp/groups/front_group.h"
+#include "front/resp/core/front_directory.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/core/front_wrapper.h"
 #include "front/resp/rights/rights_state.h"

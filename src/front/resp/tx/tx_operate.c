@@ -4,7 +4,7 @@
 #include "access/known_group.h"
 #include "base/time.h"
 #include "front/resp/core/front_errand.h"
-#include "front/resp/groups/front_group.h"
+#include "front/resp/core/front_directory.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/tx/coordinator.h"
 #include "front/resp/tx/outside.h"

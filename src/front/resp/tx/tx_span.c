@@ -4,7 +4,7 @@
  * the coordinator plans the copy again as a new one, and the client notices nothing. */
 #include "front/resp/core/front_errand.h"
 #include "front/resp/tx/span_wait.h"
-#include "front/resp/groups/front_group.h"
+#include "front/resp/core/front_directory.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/core/front_wrapper.h"
 #include "front/resp/shards/shard_usage.h"
