@@ -1,6 +1,5 @@
 /* Where the front calls the part `block` (core/part.h). */
 #include "front/resp/block/block_state.h"
-#include "front/resp/tx/span_wait.h"
 
 static bool init(struct front *front)
 {
@@ -33,7 +32,6 @@ const struct front_part block_front_part = {
     .turn[PHASE_ENDS] = lookouts_turn, /* so a lookout's question follows this turn's pops in the log */
     .next_ns = lookouts_next_ns,
     .is_idle = is_idle,
-    .on_connection[CONNECTION_FREED] = span_wait_free,
     .attends_op = attends_op,
     .gate[GATE_DIVERT] = divert,
 };

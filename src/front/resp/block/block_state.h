@@ -11,7 +11,7 @@ static inline struct lookouts *lookouts_of(const struct front *front)
 }
 
 struct block_client {
-    struct span_wait *span_wait; /* block/span_wait.h */
+    struct span_wait *span_wait; /* tx/span_wait.h */
     int64_t held_ns;             /* since when it waits */
 };
 
@@ -22,5 +22,8 @@ static inline struct block_client *block_client_of(const struct connection *conn
 
 /* The command in connection->blocking has waited and is to be handed in again. It keeps the rest of its timeout. */
 void block_shorten_timeout(struct connection *connection);
+
+/* The connection waits for a key, and its command is to be input again. */
+void block_withdraw(struct connection *connection);
 
 #endif

@@ -5,6 +5,7 @@
 
 #include "base/buffer.h"
 #include "front/resp/block/lookout.h"
+#include "front/resp/core/front_text.h"
 #include "service/kv/wait/kv_ready.h"
 
 struct awaited_key {
@@ -38,5 +39,11 @@ bool span_words_ask(const struct span_words *words, const struct awaited_key *ke
                     struct buffer *out);
 /* Takes the time that a command has waited off its timeout. It may also be a command on a lock or queue. */
 void span_words_shorten(struct buffer *encoded, int64_t waited_ns);
+
+/* Does that id of XREAD stand for the newest entry of its stream? */
+static inline bool span_words_mean_newest(struct span id)
+{
+    return front_same(id, "$") || front_same(id, "+");
+}
 
 #endif

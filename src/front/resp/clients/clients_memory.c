@@ -4,7 +4,7 @@
  * time, and now and then, since what else was on the heap may have made room. */
 #include "base/time.h"
 #include "front/resp/clients/clients_state.h"
-#include "front/resp/config/front_config.h"
+#include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
 
 enum { LIMIT_MIN = 128 << 10, GROWTH_MIN = 64 << 10, UNTOUCHED_BYTES = 16 << 10 };

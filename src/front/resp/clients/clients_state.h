@@ -27,4 +27,10 @@ static inline struct client_wishes *client_wishes_of(const struct connection *co
     return connection_state(connection, FRONT_PART_clients);
 }
 
+/* clients_memory.c */
+/* NULL, or what is wrong with the text. */
+const char *limits_memory_set(struct front *front, struct span text, bool commit);
+/* Between commands. */
+void limits_check_memory(struct front *front);
+
 #endif

@@ -1,13 +1,10 @@
 /* What the front tells clients of Redis Cluster.
  *
- *     client_mode.c        a connection's mode, and the parts of INFO, HELLO, ROLE and CONFIG that depend on it
- *     slot_map.c           the map from slots to nodes, from which all replies about nodes are derived
- *     slot_map_shards.c    that map in a sharded cluster
+ *     client_mode.c        the parts of INFO, HELLO, ROLE and CONFIG that depend on a connection's mode
  *     cluster_describe.c   the subcommands of CLUSTER that describe the map
  *     cluster_keys.c       the commands that look for the keys of slots
- *     cluster_spare.c      what the spare master does differently (slot_map.h)
- *     cluster_share.c      which keys a node of a sharded cluster reports
- *     cluster_channels.c   which subscribers it reports
+ *     cluster_spare.c      what the spare master does differently (core/topology/slot_map.h)
+ *     cluster_channels.c   which subscribers a node of a sharded cluster reports
  *     cluster_scatter.c    a pipeline at several shards at once
  *     cluster_hint.c       when a client is told to load the map again */
 #ifndef LOCKSTEP_FRONT_CLUSTER_CLUSTER_H
@@ -58,14 +55,6 @@ front_plain cluster_reply_no_keys;
 /* Is it a PUBSUB that cluster_own_channels must answer? */
 bool cluster_counts_own_channels(const struct front_call *call);
 front_control cluster_own_channels;
-
-/* For KEYS, SCAN, DBSIZE and RANDOMKEY in cluster mode: removes the groups whose keys another master reports. Returns
- * how many are left; `default` always is. */
-uint32_t cluster_keep_share(const struct connection *connection, uint32_t *groups, uint32_t count);
-/* Writes 0 for each slot that the connection's present command must leave to other masters. */
-void cluster_clear_others_slots(const struct connection *connection, uint8_t slots[SLOT_COUNT]);
-/* INFO keyspace of that share. False: nothing was appended, because the connection sees all keys. */
-bool cluster_print_share(const struct connection *connection, struct buffer *out);
 
 /* ---- pipelines ---- */
 

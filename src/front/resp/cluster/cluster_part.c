@@ -60,7 +60,6 @@ static bool note_failure(struct connection *connection, uint32_t sequence, const
 
 const struct front_part cluster_front_part = {
     .name = "cluster",
-    .front_size = sizeof(struct cluster_front),
     .connection_size = sizeof(struct cluster_client),
     .turn[PHASE_LOOKS] = turn,
     .is_idle = is_idle,

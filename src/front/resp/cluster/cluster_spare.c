@@ -3,6 +3,7 @@
 #include "front/resp/cluster/cluster.h"
 #include "front/resp/core/topology/slot_map.h"
 #include "front/resp/core/front_text.h"
+#include "front/resp/shards/cluster_share.h"
 
 bool cluster_shows_no_keys(const struct connection *connection)
 {

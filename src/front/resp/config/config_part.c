@@ -2,11 +2,12 @@
 #include "front/resp/config/config_state.h"
 #include "front/resp/config/front_config.h"
 #include "front/resp/core/front_errand.h"
+#include "front/resp/settings/settings_state.h"
 #include "node/capabilities.h"
 
 static enum front_outcome settings_fetched(struct front_call *call)
 {
-    (void)front_settings_read(buffer_span(&call->connection->errand->parts[0].answer), &config_of(call->front)->heard);
+    (void)front_settings_read(buffer_span(&call->connection->errand->parts[0].answer), &settings_of(call->front)->heard);
     return front_execute_plain(call, front_config_get);
 }
 
@@ -23,4 +24,5 @@ const struct front_part config_front_part = {
     .name = "config",
     .front_size = sizeof(struct config_state),
     .gate[GATE_ROUTE] = route,
+    .takes_config = front_config_check,
 };

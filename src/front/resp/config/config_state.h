@@ -7,15 +7,11 @@
 enum { FRONT_IDLE_MAX = 64, FRONT_IDLE_SIZE = 24 };
 
 struct config_state {
-    enum { SCOPE_BY_BIRTH, SCOPE_ALL_GROUPS, SCOPE_DEFAULT_GROUP } scope; /* CONFIG database-scope */
     char save[128];                                                       /* CONFIG save, as it was set */
-    bool sends_all_events;                                                /* CONFIG cluster-keyspace-events */
     uint32_t settings_changed;                  /* by CONFIG SET: bits by the place of the parameter */
     uint32_t tls_changed;                       /* the same, of the settings of TLS */
     uint64_t idle_changed;                      /* the same, of config_idle */
     char idle[FRONT_IDLE_MAX][FRONT_IDLE_SIZE]; /* values of config_idle; empty: not set */
-    struct shared_settings heard, wished;       /* from `default`; by this node's options */
-    uint64_t wished_places;                     /* bits: the names that those used */
 };
 
 static inline struct config_state *config_of(const struct front *front)

@@ -12,6 +12,7 @@
 #include "front/resp/core/front_text.h"
 #include "front/resp/rights/front_password.h"
 #include "front/resp/settings/cluster_settings.h"
+#include "front/resp/settings/settings_state.h"
 #include "node/capabilities.h"
 
 /* ---- the host's family ---- */
@@ -194,40 +195,9 @@ void front_config_set(struct front_call *call, struct buffer *reply)
         (void)resp_error_write(reply, buffer_span(&call->front->text));
 }
 
-bool front_config_is_valid(const struct front_call *call)
+bool front_config_check(const struct front_call *call)
 {
     return call->words.count % 2 == 0 && pairs_check(call);
-}
-
-/* The replicated settings of a CONFIG SET without fault; false when there are none. */
-static bool shared_part(const struct front_call *call, struct shared_settings *out)
-{
-    if (call->spec->op != OP_CONFIG_SET || !front_config_is_valid(call))
-        return false;
-    bool any = false;
-    *out = (struct shared_settings){0};
-    for (uint32_t i = 2; i < call->words.count; i += 2) {
-        struct parameter parameter = parameter_find(call->front, call_argument(call, i));
-        char why[WHY_SIZE_MAX];
-        if (parameter.family == &config_shared)
-            any = front_settings_choose(out, parameter.place, call_argument(call, i + 1), why);
-    }
-    return any;
-}
-
-bool front_config_is_shared(const struct front_call *call)
-{
-    struct shared_settings settings;
-    return shared_part(call, &settings);
-}
-
-bool front_config_encode(const struct front_call *call, struct buffer *out)
-{
-    struct shared_settings settings;
-    if (!shared_part(call, &settings))
-        return false;
-    cluster_settings_expect(call->front, &settings);
-    return front_settings_encode(&settings, out);
 }
 
 /* ---- the file ---- */
@@ -236,7 +206,7 @@ bool front_config_encode(const struct front_call *call, struct buffer *out)
 static bool belongs_in_file(const struct front *front, const struct parameter *parameter)
 {
     if (parameter->family == &config_shared)
-        return (config_of(front)->wished_places >> parameter->place & 1) != 0;
+        return (settings_of(front)->wished_places >> parameter->place & 1) != 0;
     if (!node_can(front->node)->keep_data && strcmp(parameter->name, "maxmemory") == 0)
         return false; /* it is always 0, and no option of a gateway */
     if (strcmp(parameter->name, "requirepass") == 0 && !front_password_is_known(front))
@@ -322,9 +292,9 @@ bool front_check_setting(struct front *front, const struct front_setting *settin
 static bool wish(struct front *front, uint32_t place, struct span value, char *why)
 {
     snprintf(why, WHY_SIZE_MAX, "%s", NOT_OF_GATEWAY);
-    if (!node_can(front->node)->change_cluster || !front_settings_choose(&config_of(front)->wished, place, value, why))
+    if (!node_can(front->node)->change_cluster || !front_settings_choose(&settings_of(front)->wished, place, value, why))
         return false;
-    config_of(front)->wished_places |= UINT64_C(1) << place;
+    settings_of(front)->wished_places |= UINT64_C(1) << place;
     return true;
 }
 
@@ -341,12 +311,6 @@ bool front_set(struct front *front, const struct front_setting *setting, char *w
 }
 
 /* ---- the rest ---- */
-
-void front_config_resetstat(struct front_call *call, struct buffer *reply)
-{
-    front_stats_reset(call->front);
-    (void)reply_simple(reply, "OK");
-}
 
 void front_config_help(struct front_call *call, struct buffer *reply)
 {

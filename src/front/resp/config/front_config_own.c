@@ -3,13 +3,16 @@
 
 #include "base/number.h"
 #include "base/time.h"
+#include "front/resp/clients/clients_state.h"
 #include "front/resp/config/config_state.h"
 #include "front/resp/consistency/consistency.h"
 #include "front/resp/config/front_config.h"
 #include "front/resp/core/front_text.h"
+#include "front/resp/listen/listen_state.h"
 #include "front/resp/log/log_config.h"
 #include "front/resp/rights/front_password.h"
 #include "front/resp/settings/cluster_settings.h"
+#include "front/resp/settings/settings_state.h"
 #include "node/capabilities.h"
 
 enum { MIB = 1 << 20 };
@@ -138,7 +141,7 @@ static void own_print(struct front *front, uint32_t place, struct buffer *out)
         front_print(out, "%s", front->options.outage_waits ? "wait" : "fail");
         return;
     case PARAMETER_EVENTS:
-        front_print(out, "%s", config_of(front)->sends_all_events ? "all" : "own");
+        front_print(out, "%s", listen_of(front)->sends_all_events ? "all" : "own");
         return;
     case PARAMETER_CONSISTENCY:
         consistency_config_print(front, out);
@@ -308,7 +311,7 @@ static bool own_set(struct front *front, uint32_t place, struct span value, bool
         snprintf(why, WHY_SIZE_MAX, "argument(s) must be one of the following: all-groups, default-group");
         ok = front_same(value, "all-groups") || front_same(value, "default-group");
         if (ok && commit)
-            config_of(front)->scope = front_same(value, "all-groups") ? SCOPE_ALL_GROUPS : SCOPE_DEFAULT_GROUP;
+            settings_of(front)->scope = front_same(value, "all-groups") ? SCOPE_ALL_GROUPS : SCOPE_DEFAULT_GROUP;
         return ok;
     case PARAMETER_OUTAGE:
         snprintf(why, WHY_SIZE_MAX, "argument(s) must be one of the following: fail, wait");
@@ -320,7 +323,7 @@ static bool own_set(struct front *front, uint32_t place, struct span value, bool
         snprintf(why, WHY_SIZE_MAX, "argument(s) must be one of the following: own, all");
         ok = front_same(value, "own") || front_same(value, "all");
         if (ok && commit)
-            config_of(front)->sends_all_events = front_same(value, "all");
+            listen_of(front)->sends_all_events = front_same(value, "all");
         return ok;
     case PARAMETER_CONSISTENCY:
         return consistency_config_set(front, value, commit, why);

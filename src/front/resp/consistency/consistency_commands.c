@@ -4,7 +4,7 @@
 #include "front/resp/consistency/consistency.h"
 #include "front/resp/consistency/consistency_state.h"
 #include "front/resp/consistency/read_session.h"
-#include "front/resp/config/front_config.h"
+#include "front/resp/settings/parameters.h"
 #include "front/resp/core/front_text.h"
 #include "node/node_members.h"
 

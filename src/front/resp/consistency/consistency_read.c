@@ -1,5 +1,4 @@
 /* Whether a read is answered from this node's own copy (consistency.h). */
-#include "front/resp/cluster/cluster.h"
 #include "front/resp/consistency/consistency.h"
 #include "front/resp/consistency/consistency_state.h"
 #include "front/resp/consistency/read_session.h"
@@ -61,7 +60,7 @@ static bool answer_here(struct front_call *call, uint32_t group, uint64_t index)
         return false;
     call->reply_size = (uint32_t)front->value.size;
     connection_answer_new(connection, buffer_span(&front->value));
-    if (connection->listener != NULL && (handover_lags(front) || listen_heir_is_ahead(front, group)))
+    if (connection->listener != NULL && (listen_commands_behind(front) > 0 || listen_heir_is_ahead(front, group)))
         listen_outdated(connection);
     return true;
 }

@@ -1,6 +1,6 @@
-/* What the commands of groups share: handing in to the directory, and its errors. */
-#ifndef LOCKSTEP_FRONT_FRONT_GROUP_H
-#define LOCKSTEP_FRONT_FRONT_GROUP_H
+/* What the commands of groups, members, shards and topics share: their words, and submitting to the directory. */
+#ifndef LOCKSTEP_FRONT_RESP_CORE_FRONT_DIRECTORY_H
+#define LOCKSTEP_FRONT_RESP_CORE_FRONT_DIRECTORY_H
 
 #include "contract/protocol.h"
 #include "front/resp/core/front_internal.h"

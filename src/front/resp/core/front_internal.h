@@ -526,6 +526,11 @@ uint32_t front_watch_count(const struct connection *connection);
 void front_multi_add_group(struct transaction *transaction, uint32_t group);
 /* Makes the next EXEC answer null if a watched key has left its group with a prefix. */
 void front_watch_check_owners(struct connection *connection);
+/* Makes the version in an entry of `watched` one that no key has. */
+void front_watch_invalidate(uint8_t *entry);
+/* The encoded command was meant for that group. If the group has been dropped, and the command is an EXEC that watches
+ * keys, it is changed so that it answers null. */
+void front_watch_check_group(const struct front *front, uint32_t group, uint8_t *encoded, size_t size);
 /* Collects a command in the open transaction. */
 void front_multi_queue(struct front_call *call);
 /* A command was refused while a transaction collects. */
@@ -638,10 +643,6 @@ const struct command_spec *front_command_named(struct span name);
 void front_print_client_address(const struct front_call *call, struct span address, struct buffer *out);
 /* The names of the commands of an ACL category. */
 void front_reply_category(struct buffer *reply, struct span category);
-/* Is it a faultless CONFIG SET that names replicated settings? One that gives them all their defaults? */
-bool front_config_is_shared(const struct front_call *call);
-/* Appends the service's part of such a command. */
-bool front_config_encode(const struct front_call *call, struct buffer *out);
 /* The error for a subcommand whose arguments it does not have, in Redis' words. */
 void front_wrong_subcommand(struct front_call *call, struct buffer *reply);
 

@@ -127,6 +127,26 @@ bool stretch_suits(const struct command_spec *spec)
            spec->op != OP_SORT_RO && spec->op != OP_ONCE_ACK && !front_wrapper_encodes(spec->op);
 }
 
+enum front_outcome front_submit_tied(struct front_call *call, uint32_t group)
+{
+    struct front *front = call->front;
+    struct connection *connection = call->connection;
+    bool ok;
+    uint32_t sequence = connection_slot_add(connection, SLOT_UPDATE, MEANING_WRITE, &ok);
+    if (!ok)
+        return front_group_error(call, "OOM no memory left to hold the request");
+    connection_slot(connection, sequence)->only_reads = call->spec->kind == COMMAND_READ;
+    if (connection->tie == 0)
+        connection->tie = access_new_tie(&front->access, connection->place);
+    connection->barrier = true;
+    if ((front_op_subscribes(call->spec->op) ? node_request_listening : node_request_tied)(
+            front->node, group, connection->tie, buffer_span(&front->other), connection_cookie(connection, sequence)))
+        front_submitted(connection, group, true);
+    else
+        connection_answer(connection, sequence, span_string("-BUSY commands of 16 MiB wait at this node\r\n"));
+    return FRONT_DONE;
+}
+
 /* ---- answering at once ---- */
 
 enum front_outcome front_execute_plain(struct front_call *call, front_plain *plain)

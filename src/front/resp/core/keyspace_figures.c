@@ -1,4 +1,5 @@
 /* The section Keyspace of INFO, which shards and cluster mode also make, from the figures of other groups. */
+#include "base/hex.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
 
@@ -20,4 +21,11 @@ void front_print_keyspace(const struct service_figures *figures, struct buffer *
             front_print(out, "db%u:keys=%llu,expires=%llu,avg_ttl=%lld\r\n", db, (unsigned long long)database->keys,
                         (unsigned long long)database->expiring, (long long)database->left_ms);
     }
+}
+
+void front_reply_digest(struct buffer *reply, const uint8_t digest[KV_DIGEST_SIZE])
+{
+    char text[2 * KV_DIGEST_SIZE + 1] = {0};
+    hex_write(text, span_of(digest, KV_DIGEST_SIZE));
+    (void)reply_simple(reply, text);
 }

@@ -82,6 +82,7 @@ enum connection_moment {
     CONNECTION_DEFERS,     /* the node has answered one of its requests, and others are deferred */
     CONNECTION_ANSWERED,   /* its oldest request was answered; only for a connection with a listener */
     CONNECTION_HAS_MEMORY, /* it has waited for the reserve, and is served now */
+    CONNECTION_UNKNOWN_SUBSCRIBER, /* it must stall until `default` has been told the subscriptions that it has */
     CONNECTION_BROKEN,     /* it takes and sends nothing more */
     CONNECTION_FREED,
     CONNECTION_MOMENTS,
@@ -127,6 +128,8 @@ struct front_part {
     bool (*lifts_barrier)(struct connection *connection, const struct command_spec *spec);
     /* Flags (enum kv_flag) for a command of a connection without a socket. */
     uint16_t (*flags_of)(const struct front_call *call);
+    /* Would it execute that CONFIG SET without an error? Lower parts must know before they act on their share of it. */
+    bool (*takes_config)(const struct front_call *call);
     /* True: it has answered an errand's read without asking the group. */
     bool (*reads_here)(struct connection *connection, uint32_t group, struct span command, struct buffer *reply);
 

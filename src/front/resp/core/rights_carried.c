@@ -1,4 +1,4 @@
-/* Whose a connection is, and the rights that its scripts carry to the service (rights.h). */
+/* Whose a connection is, whether it must log in, and the rights that its scripts carry to the service. */
 #include "front/resp/core/front_internal.h"
 #include "node/capabilities.h"
 
@@ -49,4 +49,9 @@ void rights_carry(const struct front_call *call, struct buffer *out)
     }
     (void)buffer_append(out, "\n", 1);
     (void)buffer_append(out, user->selectors.data, user->selectors.size);
+}
+
+bool front_has_password(const struct front *front)
+{
+    return users_demand_login(&front->rights.users);
 }

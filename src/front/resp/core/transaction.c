@@ -86,3 +86,22 @@ void front_multi_add_group(struct transaction *transaction, uint32_t group)
 {
     transaction->group = transaction->group == GROUP_ANY || transaction->group == group ? group : GROUP_SEVERAL;
 }
+
+/* The service still decides, since a retry under ONCE must get its first reply. */
+void front_watch_invalidate(uint8_t *entry)
+{
+    const uint64_t unreached_index = (UINT64_C(1) << 48) - 1;
+    store_u64(entry, load_u64(entry) | unreached_index);
+}
+
+void front_watch_check_group(const struct front *front, uint32_t group, uint8_t *encoded, size_t size)
+{
+    struct command command;
+    struct span watched;
+    if (group == 0 || directory_find_number(node_directory(front->node), group) != NULL ||
+        !command_open(span_of(encoded, size), &command))
+        return;
+    (void)command_unwrap(&command, &command);
+    if (command.op == OP_EXEC && argument_next(&command.arguments, &watched) && watched.size > 0)
+        front_watch_invalidate(encoded + (watched.data - encoded));
+}

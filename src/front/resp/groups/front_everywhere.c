@@ -9,6 +9,7 @@
 #include "base/hash.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/members/membership.h"
+#include "front/resp/settings/parameters.h"
 #include "front/resp/shards/all_shards.h"
 #include "front/resp/shards/join.h"
 #include "front/resp/tx/tx.h"

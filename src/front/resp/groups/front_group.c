@@ -22,43 +22,7 @@ enum { LOOK_AGAIN_MS = 5 };
 static const char no_directory[] =
     "ERR this node has no directory of groups: its group default was not made by lockstep server";
 
-bool front_group_name(struct span text, char out[DIRECTORY_TEXT_SIZE_MAX + 1])
-{
-    if (text.size == 0 || text.size > DIRECTORY_TEXT_SIZE_MAX || memchr(text.data, 0, text.size) != NULL)
-        return false;
-    memcpy(out, text.data, text.size);
-    out[text.size] = '\0';
-    return true;
-}
-
-bool front_group_has_directory(const struct front_call *call)
-{
-    struct node_group_status status;
-    /* A gateway holds none, and asks members that do. */
-    return node_group_status(call->front->node, 0, &status) &&
-           (status.spec->service == &kv_groups_service || !node_can(call->front->node)->keep_data);
-}
-
 /* ---- updates ---- */
-
-enum front_outcome front_group_update(struct front_call *call, bool (*encode)(struct buffer *out, const void *context),
-                                      const void *context)
-{
-    struct connection *connection = call->connection;
-    struct node *node = call->front->node;
-    if (!front_may_submit(connection, 0, false))
-        return FRONT_STALL;
-    struct buffer *bundle = node_request_begin(node, 0, false);
-    bool ok = encode(bundle, context);
-    uint32_t sequence = ok ? connection_slot_add(connection, SLOT_UPDATE, MEANING_WRITE, &ok) : 0;
-    if (!ok) {
-        node_request_abandon(node, 0, false);
-        return front_group_error(call, "OOM no memory left to hold the request");
-    }
-    node_request_commit(node, 0, false, connection_cookie(connection, sequence));
-    front_submitted(connection, 0, true);
-    return FRONT_DONE;
-}
 
 static bool encode_drop(struct buffer *out, const void *context)
 {
@@ -162,36 +126,6 @@ enum front_outcome front_group_drop(struct front_call *call)
 }
 
 /* ---- clients ---- */
-
-bool front_group_node(struct span word, uint32_t *node)
-{
-    uint64_t number;
-    if (!front_number(word, &number) || number == 0 || number > DIRECTORY_CLIENT_NODE_MAX)
-        return false;
-    *node = (uint32_t)number;
-    return true;
-}
-
-static int digit_of(uint8_t c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    c |= 'a' - 'A';
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
-bool front_group_key(struct span word, uint8_t key[DIRECTORY_KEY_SIZE])
-{
-    if (word.size != (size_t)2 * DIRECTORY_KEY_SIZE)
-        return false;
-    for (size_t i = 0; i < DIRECTORY_KEY_SIZE; i++) {
-        int high = digit_of(word.data[2 * i]), low = digit_of(word.data[2 * i + 1]);
-        if (high < 0 || low < 0)
-            return false;
-        key[i] = (uint8_t)(high << 4 | low);
-    }
-    return true;
-}
 
 static bool encode_client(struct buffer *out, uint16_t op, const struct directory_client *client, uint32_t arguments)
 {

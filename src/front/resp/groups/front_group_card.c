@@ -87,16 +87,6 @@ static void put_card(struct front *front, const struct card *card, struct buffer
     put_text(reply, "settings", card->settings != NULL ? card->settings : "");
 }
 
-const char *front_group_service(const struct front *front, const struct group_spec *spec)
-{
-    if (spec->served_by == NULL)
-        return spec->service->name;
-    if (spec->group == 0)
-        return kv_groups_service.name; /* it has a directory */
-    const struct directory_group *listed = directory_find_number(node_directory(front->node), spec->group);
-    return listed != NULL ? listed->service : spec->service->name;
-}
-
 /* What a gateway's own specification of it names is how it asks, not what is asked. */
 static void put_default(struct front *front, struct buffer *reply)
 {

@@ -78,27 +78,6 @@ static const char *read_words(const struct front_call *call, struct wish *wish)
     return wish->protocol.size > 0 ? NULL : usage;
 }
 
-const char *front_group_members(struct span text, uint32_t members[DIRECTORY_MEMBERS_MAX], uint32_t *count)
-{
-    *count = 0;
-    while (text.size > 0) {
-        const uint8_t *comma = memchr(text.data, ',', text.size);
-        size_t size = comma != NULL ? (size_t)(comma - text.data) : text.size;
-        uint64_t node;
-        if (!front_number(span_of(text.data, size), &node) || node == 0 || node > UINT32_MAX ||
-            (comma != NULL && size + 1 == text.size))
-            return "ERR MEMBERS are node ids with commas between, such as 1,2,3";
-        if (*count == DIRECTORY_MEMBERS_MAX)
-            return "ERR a group has at most 16 members";
-        uint32_t place = (*count)++;
-        for (; place > 0 && members[place - 1] > node; place--)
-            members[place] = members[place - 1];
-        members[place] = (uint32_t)node;
-        text = comma != NULL ? span_of(text.data + size + 1, text.size - size - 1) : (struct span){0};
-    }
-    return NULL;
-}
-
 /* The directory takes only the voters and followers of `default`, and knows nothing of its other seats. */
 static const char *check_seat(struct front *front, uint32_t id, const char *group)
 {

@@ -4,7 +4,7 @@
  *
  * And before a handover: that the leases of its clients are not to end with it, however long it stays away. */
 #include "base/time.h"
-#include "front/resp/config/front_config.h"
+#include "front/resp/settings/parameters.h"
 #include "front/resp/groups/groups_state.h"
 #include "node/capabilities.h"
 #include "node/node_copy.h"

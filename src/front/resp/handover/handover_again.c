@@ -48,11 +48,6 @@ void handover_withdraw_wait(struct connection *connection)
 
 /* ---- waiting for keys; the service has found these commands faultless ---- */
 
-static bool means_newest(struct span id)
-{
-    return front_same(id, "$") || front_same(id, "+");
-}
-
 /* A copy that is still being filled would give an old id. */
 static bool has_copy(const struct connection *connection)
 {
@@ -99,7 +94,7 @@ static void put_stream_words(const struct connection *connection, struct span wo
     for (struct span pairs = words; argument_next(&pairs, &key) && argument_next(&pairs, &id);)
         copy_word(&words, out);
     while (argument_next(&keys, &key) && argument_next(&words, &id)) {
-        if (means_newest(id))
+        if (span_words_mean_newest(id))
             put_newest_id(connection, key, out);
         else
             (void)reply_bulk(out, id);
@@ -119,75 +114,7 @@ static void put_request(const struct connection *connection, struct command comm
         (void)reply_bulk(out, word);
 }
 
-/* ---- asking the group for the ids of a reader of streams ---- */
-
-/* Puts the id into the reader's command. Returns whether it lacks further ids that may still come. */
-static bool take_newest_id(struct connection *connection, uint32_t place, struct span id)
-{
-    struct span_words words;
-    bool taken = span_words_read(&words, connection->front->heap, buffer_span(&connection->blocking)), lacks = false;
-    if (taken) {
-        words.keys[place].id = id;
-        buffer_clear(&connection->blocking);
-        taken = span_words_encode(&words, true, &connection->blocking);
-    }
-    for (uint32_t i = 0; taken && i < words.key_count; i++)
-        lacks |= means_newest(words.keys[i].id);
-    span_words_free(&words);
-    return lacks;
-}
-
-/* The reader is taken back only after these reads. If it still waits then, no entry has come before them either. */
-static void hear_newest_id(const struct ask *ask, const struct answer *answer)
-{
-    struct connection *connection = front_asker(ask->context, ask->waiter, &(uint32_t){0});
-    struct span id = answer->kind == ANSWER_VALUE ? resp_bulk(answer->bytes) : (struct span){0};
-    if (connection != NULL && connection->blocks && !connection->broken &&
-        (id.size == 0 || !take_newest_id(connection, (uint32_t)ask->note, id)))
-        front_untie(connection);
-}
-
-/* Unlike a read of the node's copy, that question can wait for a transaction that holds the stream. False: there is
- * nothing to wait for. */
-static bool ask_newest_ids(struct connection *connection)
-{
-    struct front *front = connection->front;
-    struct buffer command = {.heap = front->heap};
-    struct span_words words;
-    bool whole = span_words_read(&words, front->heap, buffer_span(&connection->blocking)), asks = false;
-    for (uint32_t place = 0; whole && place < words.key_count; place++) {
-        if (!means_newest(words.keys[place].id))
-            continue;
-        words.keys[place].id = span_string("$");
-        buffer_clear(&command);
-        asks = whole = span_words_ask(&words, &words.keys[place], (struct span){0}, &command) &&
-                       ask_begin(&front->access,
-                                 &(struct ask){.group = connection->caller.group,
-                                               .read = true,
-                                               .command = buffer_span(&command),
-                                               .done = hear_newest_id,
-                                               .context = front,
-                                               .note = place,
-                                               .waiter = connection_cookie(connection, connection->tail - 1)});
-    }
-    span_words_free(&words);
-    buffer_free(&command);
-    return asks;
-}
-
 /* ---- taking a waiter back ---- */
-
-void handover_withdraw(struct connection *connection)
-{
-    struct slot *slot = connection_slot(connection, connection->tail - 1);
-    if (slot->meaning == MEANING_WITHDRAWN)
-        return;
-    slot->meaning = MEANING_WITHDRAWN;
-    bool lacks_ids = slot->op == OP_XREAD && block_client_of(connection)->span_wait == NULL;
-    if (!lacks_ids || !ask_newest_ids(connection))
-        front_untie(connection);
-    connection->front->access.handed_in = true;
-}
 
 void handover_withdrawn(struct connection *connection, const struct answer *answer)
 {

@@ -55,30 +55,11 @@ void handover_arrive_begin(struct front *front)
     handover->patience_ns = front->now_ns + PATIENCE_NS;
 }
 
-static uint64_t commands_behind(const struct front *front)
-{
-    const struct handover *handover = &front->handover;
-    struct node_group_status status;
-    uint64_t behind = 0;
-    for (uint32_t i = 0; i < handover->mark_count; i++) {
-        const struct handover_mark *mark = &handover->marks[i];
-        if (node_group_status(front->node, mark->group, &status) && status.spec->protocol->traits.one_log &&
-            status.state_index < mark->index && mark->index < HANDOVER_REMOTE)
-            behind += mark->index - status.state_index;
-    }
-    return behind;
-}
-
-bool handover_lags(const struct front *front)
-{
-    return commands_behind(front) > 0;
-}
-
 static bool waits_for_node(struct front *front)
 {
     struct handover *handover = &front->handover;
     struct node_group_status status;
-    uint64_t behind = commands_behind(front);
+    uint64_t behind = listen_commands_behind(front);
     if (behind != handover->behind)
         handover->patience_ns = front->now_ns + PATIENCE_NS;
     handover->behind = behind;

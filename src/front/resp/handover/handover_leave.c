@@ -44,7 +44,7 @@ static bool bring_to_rest(struct connection *connection)
         connection_end(connection);
     } else if (connection->held && connection->blocks && connection->tie != 0 &&
                block_client_of(connection)->span_wait == NULL) {
-        handover_withdraw(connection); /* a wait over shards withdraws itself */
+        block_withdraw(connection); /* a wait over shards withdraws itself */
     }
     return connection_unanswered(connection) == 0 && connection->errand == NULL;
 }

@@ -52,6 +52,7 @@ const struct front_part handover_front_part = {
     .turn[PHASE_ENDS] = leave,
     .next_ns = next_ns,
     .is_idle = is_idle,
+    .on_connection[CONNECTION_UNKNOWN_SUBSCRIBER] = handover_subscribe_again,
     .on_connection[CONNECTION_FREED] = free_arrival,
     .interpret = interpret,
 };

@@ -26,18 +26,15 @@ struct arrival {
 
 void handover_leave_turn(struct front *front);
 void handover_arrive_turn(struct front *front);
-/* Is the node yet to reach its marks? Listeners hear nothing of what it executes on the way. */
-bool handover_lags(const struct front *front);
 /* All are unpacked. */
 void handover_arrive_begin(struct front *front);
 
 /* Stops a connection until the group has been told the subscriptions that it has, as for one that was unpacked. */
 void handover_subscribe_again(struct connection *connection);
 
-/* Of a connection that waits for a key, and one in WAIT: the command is to be input again. */
-void handover_withdraw(struct connection *connection);
+/* Of a connection in WAIT: the command is to be input again. */
 void handover_withdraw_wait(struct connection *connection);
-/* The answer to the first is about to go into its slot. */
+/* The answer to a withdrawn waiter (block_withdraw) is about to go into its slot. */
 void handover_withdrawn(struct connection *connection, const struct answer *answer);
 
 #endif

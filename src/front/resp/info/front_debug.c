@@ -7,14 +7,6 @@
 
 static const char NO_COPY[] = "ERR this needs a copy of the data; ask a node that has one";
 
-void front_reply_digest(struct buffer *reply, const uint8_t digest[KV_DIGEST_SIZE])
-{
-    char text[2 * KV_DIGEST_SIZE + 1];
-    for (size_t i = 0; i < KV_DIGEST_SIZE; i++)
-        snprintf(text + 2 * i, 3, "%02x", digest[i]);
-    (void)reply_simple(reply, text);
-}
-
 /* Adds the digest of a group's keys, or of the value of the key at `place` if that is not 0. */
 static bool digest_add(const struct front_call *call, uint32_t group, uint32_t place, uint8_t sum[KV_DIGEST_SIZE])
 {

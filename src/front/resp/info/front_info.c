@@ -10,7 +10,7 @@
 #include "front/resp/consistency/consistency.h"
 #include "front/resp/core/topology/front_copies.h"
 #include "front/resp/info/front_clock.h"
-#include "front/resp/config/front_config.h"
+#include "front/resp/settings/parameters.h"
 #include "front/resp/core/front_directory.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/info/info_state.h"

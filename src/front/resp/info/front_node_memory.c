@@ -1,7 +1,7 @@
 /* MEMORY STATS, DOCTOR and PURGE for the whole node (front_node_memory.h). */
 #include "front/resp/info/front_node_memory.h"
 
-#include "front/resp/config/front_config.h"
+#include "front/resp/settings/parameters.h"
 #include "front/resp/core/front_text.h"
 #include "node/node_members.h"
 

@@ -170,3 +170,9 @@ void front_stats_reset(struct front *front)
     front->errors = 0;
     begin_counting(front);
 }
+
+void front_config_resetstat(struct front_call *call, struct buffer *reply)
+{
+    front_stats_reset(call->front);
+    (void)reply_simple(reply, "OK");
+}

@@ -207,21 +207,6 @@ static const char *trouble_of(const struct front *front, uint32_t node)
     return host->trouble != NULL ? host->trouble(host->context, node) : "";
 }
 
-void front_print_client_address(const struct front_call *call, struct span address, struct buffer *out)
-{
-    struct buffer text;
-    struct span host, port;
-    buffer_init(&text, call->front->heap);
-    front_split_address(address, &host, &port);
-    if (call->connection != NULL)
-        host = front_host_for(call->connection, host);
-    if (port.size > 0 && host.size > 0)
-        front_print(&text, memchr(host.data, ':', host.size) != NULL ? "[%.*s]:%.*s" : "%.*s:%.*s", (int)host.size,
-                    (const char *)host.data, (int)port.size, (const char *)port.data);
-    figure_put(out, .client_address, buffer_span(&text));
-    buffer_free(&text);
-}
-
 static void peer_json(const struct front_call *call, const struct node_peer_status *peer,
                       const struct clock_report *clocks, struct buffer *out)
 {

@@ -1,4 +1,5 @@
 /* Where the front calls the part `info` (core/part.h). */
+#include "front/resp/info/front_node_memory.h"
 #include "front/resp/info/info_state.h"
 
 static bool init(struct front *front)
@@ -27,6 +28,11 @@ static bool is_idle(const struct front *front)
     return front->latency.threshold_ms == 0;
 }
 
+static enum front_outcome route(struct front_call *call)
+{
+    return front_takes_node_memory(call) ? front_node_memory(call) : FRONT_PASSED;
+}
+
 const struct front_part info_front_part = {
     .name = "info",
     .front_size = sizeof(struct info_state),
@@ -35,4 +41,5 @@ const struct front_part info_front_part = {
     .turn[PHASE_LOOKS] = turn,
     .is_idle = is_idle,
     .look_ns = front_rates_due_ns,
+    .gate[GATE_ROUTE] = route,
 };

@@ -2,10 +2,8 @@
 #include "front/resp/listen/cluster_events.h"
 
 #include "base/time.h"
-#include "front/resp/cluster/cluster.h"
-#include "front/resp/cluster/cluster_state.h"
 #include "front/resp/core/topology/slot_map.h"
-#include "front/resp/config/config_state.h"
+#include "front/resp/listen/listen_state.h"
 #include "node/node_members.h"
 #include "node/shard/shard_leaders.h"
 
@@ -47,13 +45,13 @@ static void find_others_slots(const struct connection *subscriber, uint8_t other
 
 static bool gets_share(const struct connection *subscriber)
 {
-    return cluster_mode_of(subscriber) == CLIENT_MODE_CLUSTER && !config_of(subscriber->front)->sends_all_events;
+    return cluster_mode_of(subscriber) == CLIENT_MODE_CLUSTER && !listen_of(subscriber->front)->sends_all_events;
 }
 
-static const struct cluster_front *present_share(const struct connection *subscriber)
+static const struct others_events *present_share(const struct connection *subscriber)
 {
     struct front *front = subscriber->front;
-    struct cluster_front *kept = cluster_of(front);
+    struct others_events *kept = &listen_of(front)->others;
     int64_t leaders_ns = node_shard_leader_changed_ns(front->node);
     uint64_t group_changes = node_group_changes(front->node);
     if (front->now_ns >= kept->until_ns || leaders_ns != kept->leaders_ns || group_changes != kept->group_changes) {
@@ -79,7 +77,7 @@ bool cluster_leaves_event(struct connection *subscriber, struct span channel, st
     struct span key;
     if (!gets_share(subscriber) || !key_of_event(channel, message, &key))
         return false;
-    const struct cluster_front *kept = present_share(subscriber);
+    const struct others_events *kept = present_share(subscriber);
     struct listener *client = subscriber->listener;
     if (client->share_number == 0) /* it was handed over, or the mode has changed */
         client->share_number = kept->share_number;

@@ -1,6 +1,6 @@
 /* The parameter client-output-buffer-limit (listening.h): class, hard limit, soft limit, seconds; repeated. */
 #include "base/time.h"
-#include "front/resp/config/front_config.h"
+#include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/listen/listen_state.h"
 

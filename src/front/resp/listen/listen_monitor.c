@@ -3,7 +3,6 @@
 #include <stdio.h>
 
 #include "base/time.h"
-#include "front/resp/cluster/cluster.h"
 #include "front/resp/core/front_errand.h"
 #include "front/resp/core/front_directory.h"
 #include "front/resp/core/front_text.h"

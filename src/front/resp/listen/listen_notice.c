@@ -1,6 +1,7 @@
 /* From the notices of a delivery to those who listen (listening.h). Called inside node_turn and node_read_local, so it
  * hands nothing in, and leaves the front's shared buffers alone. */
 #include "front/resp/core/front_internal.h"
+#include "front/resp/handover/handover_format.h"
 #include "front/resp/listen/listen_events.h"
 #include "front/resp/listen/listen_split.h"
 #include "front/resp/info/front_node_memory.h"
@@ -130,4 +131,18 @@ const char *listen_refusal(const struct connection *connection)
     if (!node_can(connection->front->node)->keep_data)
         return "ERR a gateway executes nothing, so nobody can listen at it: connect to a node";
     return connection->shared ? "ERR listening needs a connection of its own; lockstep_connect makes one" : NULL;
+}
+
+uint64_t listen_commands_behind(const struct front *front)
+{
+    const struct handover *handover = &front->handover;
+    struct node_group_status status;
+    uint64_t behind = 0;
+    for (uint32_t i = 0; i < handover->mark_count; i++) {
+        const struct handover_mark *mark = &handover->marks[i];
+        if (node_group_status(front->node, mark->group, &status) && status.spec->protocol->traits.one_log &&
+            status.state_index < mark->index && mark->index < HANDOVER_REMOTE)
+            behind += mark->index - status.state_index;
+    }
+    return behind;
 }

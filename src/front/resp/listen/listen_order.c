@@ -15,11 +15,11 @@
  * Positions count the bytes that a connection has received. Input is searched only when somebody publishes, and each
  * byte once. The search does not parse, so a value that reads "subscribe" can make a publisher wait needlessly. */
 #include "base/time.h"
-#include "front/resp/config/config_state.h"
-#include "front/resp/config/front_config.h"
+#include "front/resp/settings/parameters.h"
 #include "front/resp/core/front_rules.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/listen/listen_rules.h"
+#include "front/resp/settings/settings_state.h"
 
 enum { NAME_SIZE_MAX = sizeof "punsubscribe" - 1 };
 static const int64_t SETTING_AGE_NS_MAX = 100 * NS_PER_MS;
@@ -158,7 +158,7 @@ bool listen_order_notifies(struct front *front, bool writes)
         order->setting_due_ns = front->now_ns + SETTING_AGE_NS_MAX;
         (void)front_settings_now(front);
     }
-    int64_t events = config_of(front)->heard.chosen[KV_EVENTS] ? config_of(front)->heard.values[KV_EVENTS] : 0;
+    int64_t events = settings_of(front)->heard.chosen[KV_EVENTS] ? settings_of(front)->heard.values[KV_EVENTS] : 0;
     order->keyspace = (events & (NOTIFY_KEYSPACE | NOTIFY_KEYEVENT)) != 0;
     if (order->keyspace)
         front_attend(front, FRONT_PART_listen);

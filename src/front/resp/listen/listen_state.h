@@ -2,11 +2,20 @@
 #ifndef LOCKSTEP_FRONT_RESP_LISTEN_LISTEN_STATE_H
 #define LOCKSTEP_FRONT_RESP_LISTEN_LISTEN_STATE_H
 
+#include "base/key_slot.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/listen/listen_events.h"
 #include "front/resp/listen/listen_vouch.h"
 #include "service/directory/directory.h"
 #include "service/kv/transfer/slots_notice.h"
+
+/* The slots whose keyspace notifications other masters send, and for how long that holds (cluster_events.c). */
+struct others_events {
+    int64_t until_ns, leaders_ns;
+    uint64_t group_changes;
+    uint8_t others_slots[SLOT_COUNT / 8]; /* a bit each */
+    uint64_t share_number;                /* rises when those change */
+};
 
 struct listen_front {
     struct listen_events events;
@@ -20,6 +29,8 @@ struct listen_front {
     struct slots_notice given[DIRECTORY_TRANSFERS_MAX];
 
     struct vouching vouching;
+    struct others_events others;
+    bool sends_all_events; /* CONFIG cluster-keyspace-events */
 };
 
 static inline struct listen_front *listen_of(const struct front *front)

@@ -5,9 +5,24 @@
 #include "front/resp/core/front_text.h"
 #include "front/resp/handover/handover_client.h"
 #include "front/resp/listen/listen_events.h"
-#include "front/resp/topics/topics.h"
 #include "node/node_members.h"
 #include "service/kv/call/kv_glob.h"
+
+bool listener_may_hear(const struct connection *connection, unsigned topic_kind, struct span name)
+{
+    const struct known_user *user = connection->caller.user;
+    return !user->restricted || user_may_hear(user->selectors, name, topic_kind == TOPIC_PATTERN);
+}
+
+bool topic_is_heard_by(const struct front *front, unsigned kind, struct span name)
+{
+    struct kv *topics = node_topics(front->node);
+    struct topic topic;
+    if (kind == AUDIENCE_WATCHERS)
+        return kv_topic_named(topics, name, &topic);
+    return kind == TOPIC_PATTERN ? kv_topics_may_match(topics, name)
+                                 : kind == TOPIC_CHANNEL && kv_topic_of(topics, name, &topic);
+}
 
 /* A node that joins or leaves the cluster gets no messages of topics. */
 static bool would_miss(const struct front *front, unsigned kind, struct span name)
@@ -22,7 +37,7 @@ void listen_subscribed(struct connection *asker, const struct command *notice)
     struct span name = notice_argument(notice, 0), confirmation = notice_argument(notice, 1);
     if (!listener_subscribes(asker))
         cluster_note_subscriber(asker);
-    if (notice->op == NOTICE_SUBSCRIBED && !rights_may_hear(asker, notice->flags, name))
+    if (notice->op == NOTICE_SUBSCRIBED && !listener_may_hear(asker, notice->flags, name))
         connection_break(asker); /* the right was taken away while the command was on its way */
     else if (notice->op == NOTICE_SUBSCRIBED && would_miss(asker->front, notice->flags, name))
         connection_break(asker);
@@ -108,7 +123,7 @@ bool front_may_subscribe(const struct front_call *call)
         if (connection_unanswered(connection) > 0)
             front_stall(connection, &for_answers);
         else
-            handover_subscribe_again(connection);
+            connection_tell_parts(connection, CONNECTION_UNKNOWN_SUBSCRIBER);
         return false;
     }
     listen_order_expect(call);

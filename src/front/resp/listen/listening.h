@@ -64,7 +64,7 @@ struct listener {
     uint32_t counts[AUDIENCE_KINDS];
     struct tracking tracking;
     struct events_client events;
-    uint64_t share_number; /* of the slots with which it began to subscribe (cluster/cluster_events.h); 0: none */
+    uint64_t share_number; /* of the slots with which it began to subscribe (cluster_events.h); 0: none */
     bool changing;         /* its unanswered commands subscribe or unsubscribe */
     bool defers;           /* pushes, until the slot `behind` has left */
     uint32_t behind;
@@ -180,6 +180,8 @@ void listen_noticed(void *context, const struct notices *notices, uint32_t origi
 void listen_executed(const struct front_call *call, bool handed_in);
 /* Would it end or reshape the pushes that the connection's unanswered commands are yet to cause? */
 bool listen_would_overtake(const struct front_call *call);
+/* After a handover: the commands up to what listeners had heard. They hear nothing of these. */
+uint64_t listen_commands_behind(const struct front *front);
 /* NULL, or the error that says why it cannot listen. */
 const char *listen_refusal(const struct connection *connection);
 
@@ -194,6 +196,10 @@ static inline struct span notice_argument(const struct command *notice, uint32_t
 
 /* ---- listen_subscribe.c ---- */
 
+/* Has its user the right to that channel or pattern? */
+bool listener_may_hear(const struct connection *connection, unsigned topic_kind, struct span name);
+/* Could a subscription of that kind and name bring messages of a topic? */
+bool topic_is_heard_by(const struct front *front, unsigned kind, struct span name);
 void listen_subscribed(struct connection *asker, const struct command *notice);
 void listen_message(struct front *front, const struct command *notice);
 /* In RESP2 pushes look like answers, so a subscriber may say few things. False: `reply` has the error. */

@@ -7,6 +7,7 @@
 #include "front/resp/info/front_node_memory.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/log/audit_words.h"
+#include "front/resp/settings/parameters.h"
 
 enum stage {
     STAGE_PRESENT,   /* it is the command that the connection is executing */

@@ -2,7 +2,7 @@
 #ifndef LOCKSTEP_FRONT_LOG_LOG_CONFIG_H
 #define LOCKSTEP_FRONT_LOG_LOG_CONFIG_H
 
-#include "front/resp/config/front_config.h"
+#include "front/resp/settings/parameters.h"
 
 void log_level_print(const struct front *front, struct buffer *out);
 void log_format_print(const struct front *front, struct buffer *out);

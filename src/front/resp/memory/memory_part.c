@@ -1,7 +1,6 @@
 /* Where the front calls the part `memory` (core/part.h). */
 #include "front/resp/core/front_wrapper.h"
 #include "front/resp/memory/front_memory.h"
-#include "front/resp/info/front_node_memory.h"
 #include "front/resp/memory/memory_state.h"
 #include "front/resp/routes/routes.h"
 
@@ -32,11 +31,6 @@ static enum front_outcome admit(struct front_call *call)
     return front_refuse_value(call);
 }
 
-static enum front_outcome route(struct front_call *call)
-{
-    return front_takes_node_memory(call) ? front_node_memory(call) : FRONT_PASSED;
-}
-
 static bool attends_all(const struct front *front)
 {
     return front->full || front->memory_varies || front->options.memory_bytes_max != 0;
@@ -61,7 +55,6 @@ const struct front_part memory_front_part = {
     .free = free_state,
     .turn[PHASE_LOOKS] = turn,
     .gate[GATE_ADMIT] = admit,
-    .gate[GATE_ROUTE] = route,
     .attends_all = attends_all,
     .gate[GATE_RESUME] = resume,
     .gate[GATE_SUBMIT] = weigh,

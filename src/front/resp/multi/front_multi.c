@@ -13,6 +13,7 @@
 #include "front/resp/core/front_wrapper.h"
 #include "front/resp/core/resp_writer.h"
 #include "front/resp/multi/multi_state.h"
+#include "front/resp/settings/parameters.h"
 #include "front/resp/tx/tx.h"
 #include "service/kv/limits/kv_room.h"
 

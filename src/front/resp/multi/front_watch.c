@@ -1,6 +1,5 @@
 /* WATCH reads the versions of keys, linearizably; EXEC (front_multi.c) carries them along, and the service does nothing
  * when one has changed. The command WATCH of the service: keys; answers their versions, an array of integers. */
-#include "front/resp/multi/front_watch.h"
 
 #include "base/number.h"
 #include "front/resp/core/front_errand.h"
@@ -43,13 +42,6 @@ static bool note_owner(struct connection *connection, uint32_t group, uint64_t v
     return buffer_append(&connection->transaction->owners, note, sizeof note);
 }
 
-/* The service still decides, since a retry under ONCE must get its first reply. */
-static void invalidate(uint8_t *entry)
-{
-    const uint64_t unreached_index = (UINT64_C(1) << 48) - 1;
-    store_u64(entry, load_u64(entry) | unreached_index);
-}
-
 /* Transfers take numbers too, and only the latest is known to have been one. */
 static bool has_dropped_group_from(const struct directory *directory, uint32_t first)
 {
@@ -64,7 +56,7 @@ void front_watch_check_owners(struct connection *connection)
     struct transaction *transaction = connection->transaction;
     if (transaction->carried_at_version != 0 &&
         node_directory(connection->front->node)->version > transaction->carried_at_version)
-        invalidate(transaction->watched.data);
+        front_watch_invalidate(transaction->watched.data);
     for (size_t at = 0; at < transaction->owners.size; at += OWNER_SIZE) {
         const uint8_t *note = transaction->owners.data + at;
         uint8_t *entry = transaction->watched.data + load_u64(note);
@@ -73,20 +65,8 @@ void front_watch_check_owners(struct connection *connection)
         if ((owner & BEFORE_GROUP) != 0
                 ? has_dropped_group_from(node_directory(connection->front->node), owner & ~BEFORE_GROUP)
                 : front_group_of_key(connection->front, key) != owner)
-            invalidate(entry);
+            front_watch_invalidate(entry);
     }
-}
-
-void front_watch_check_group(const struct front *front, uint32_t group, uint8_t *encoded, size_t size)
-{
-    struct command command;
-    struct span watched;
-    if (group == 0 || directory_find_number(node_directory(front->node), group) != NULL ||
-        !command_open(span_of(encoded, size), &command))
-        return;
-    (void)command_unwrap(&command, &command);
-    if (command.op == OP_EXEC && argument_next(&command.arguments, &watched) && watched.size > 0)
-        invalidate(encoded + (watched.data - encoded));
 }
 
 /* Adds the keys, which are arguments, with the versions that the group has given, to what is watched. */

@@ -20,11 +20,6 @@ const struct users *front_users(const struct front *front)
     return &front->rights.users;
 }
 
-bool front_has_password(const struct front *front)
-{
-    return users_demand_login(&front->rights.users);
-}
-
 /* ---- a connection's user ---- */
 
 struct span connection_password_hash(const struct connection *connection)

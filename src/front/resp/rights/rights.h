@@ -4,7 +4,6 @@
  *     rights_learn.c    how the copy follows the cluster; commands that wait for that
  *     rights_guard.c    may this command be given?
  *     rights_limit.c    connections, rates and sizes
- *     rights_memory.c   the memory of all connections
  *     rights_change.c   ACL SETUSER, DELUSER, LOAD
  *     rights_rules.c    rules as people write them
  *     rights_file.c     lines of users, read and written
@@ -74,7 +73,6 @@ void rights_review_all(struct front *front);
 /* False: it must end. */
 bool rights_review(struct connection *connection);
 void rights_bind(struct connection *connection, struct known_user *user);
-bool rights_may_hear(const struct connection *connection, unsigned topic_kind, struct span name);
 
 /* ---- rights_learn.c ---- */
 
@@ -124,13 +122,6 @@ void limits_refuse_place(struct front *front, const struct known_user *user, str
 /* Ends a new connection that is one too many of its address. */
 void limits_check_address(struct connection *connection);
 void limits_print_stats(const struct front *front, struct buffer *out);
-
-/* ---- rights_memory.c ---- */
-
-/* NULL, or what is wrong with the text. */
-const char *limits_memory_set(struct front *front, struct span text, bool commit);
-/* Between commands. */
-void limits_check_memory(struct front *front);
 
 /* ---- rights_change.c ---- */
 

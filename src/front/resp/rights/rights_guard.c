@@ -11,6 +11,7 @@
 #include "front/resp/members/membership.h"
 #include "front/resp/rights/rights_etcd.h"
 #include "front/resp/rights/rights_state.h"
+#include "front/resp/settings/parameters.h"
 #include "node/node_loading.h"
 #include "service/directory/directory_borders.h"
 

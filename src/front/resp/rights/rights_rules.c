@@ -1,7 +1,7 @@
 /* From rules as people write them to those that the service takes (rights.h): passwords become hashes, sizes numbers,
  * and the words of a selector one rule. */
 #include "front/resp/core/front_absent.h"
-#include "front/resp/config/front_config.h"
+#include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
 
 static bool ends_selector(struct span word)

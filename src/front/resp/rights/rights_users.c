@@ -82,12 +82,6 @@ void rights_bind(struct connection *connection, struct known_user *user)
     limits_apply(connection);
 }
 
-bool rights_may_hear(const struct connection *connection, unsigned topic_kind, struct span name)
-{
-    const struct known_user *user = connection->caller.user;
-    return !user->restricted || user_may_hear(user->selectors, name, topic_kind == TOPIC_PATTERN);
-}
-
 uint64_t rights_digest_of(const struct known_user *user)
 {
     return user->restricted ? hash_keyed((const uint64_t[2]){0}, user->selectors.data, user->selectors.size) : 0;
@@ -102,7 +96,7 @@ static bool may_go_on(const struct connection *connection)
         return false;
     for (unsigned kind = 0; kind < TOPIC_KINDS && !listener_is_local(connection); kind++)
         for (uint32_t place = 0; place < listener_count(connection, kind); place++)
-            if (!rights_may_hear(connection, kind, listener_name(connection, kind, place)))
+            if (!listener_may_hear(connection, kind, listener_name(connection, kind, place)))
                 return false;
     struct command waiting;
     if (connection->blocks &&

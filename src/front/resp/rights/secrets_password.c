@@ -1,5 +1,5 @@
 /* The password of the cluster, and what a node's option and CONFIG SET do to it (secrets.h). */
-#include "front/resp/config/front_config.h"
+#include "front/resp/settings/parameters.h"
 #include "front/resp/core/front_errand.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/rights/front_password.h"

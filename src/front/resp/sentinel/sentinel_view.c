@@ -7,7 +7,6 @@
 
 #include "base/array.h"
 #include "base/time.h"
-#include "front/resp/config/config_state.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/sentinel/sentinel.h"
 #include "front/resp/sentinel/sentinel_state.h"

@@ -1,13 +1,13 @@
 /* CONFIG database-scope: whether commands over a whole database also concern the groups with a prefix. */
-#include "front/resp/config/config_state.h"
+#include "front/resp/settings/settings_state.h"
 #include "service/kv/tx/tx_words.h"
 
 /* The level at which a cluster began is its only record that its programs may count on FLUSHALL sparing the other
  * groups. Only its operator may end that. */
 bool front_covers_all_groups(const struct front *front)
 {
-    return config_of(front)->scope == SCOPE_BY_BIRTH ? node_birth_level(front->node) >= LEVEL_TYPES
-                                                     : config_of(front)->scope == SCOPE_ALL_GROUPS;
+    return settings_of(front)->scope == SCOPE_BY_BIRTH ? node_birth_level(front->node) >= LEVEL_TYPES
+                                                     : settings_of(front)->scope == SCOPE_ALL_GROUPS;
 }
 
 /* The scope `default-group` leaves them out, but never the shards. */

@@ -3,10 +3,10 @@
 
 #include "base/number.h"
 #include "base/time.h"
-#include "front/resp/config/config_state.h"
-#include "front/resp/config/front_config.h"
+#include "front/resp/settings/parameters.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/settings/cluster_settings.h"
+#include "front/resp/settings/settings_state.h"
 
 /* Their places are behind those of the settings. */
 static const struct {
@@ -129,12 +129,12 @@ struct shared_settings front_settings_now(struct front *front)
     struct buffer answer;
     buffer_init(&answer, front->heap);
     if (access_read_here(&front->access, 0, OP_SETTINGS, NULL, &answer))
-        (void)front_settings_read(buffer_span(&answer), &config_of(front)->heard);
+        (void)front_settings_read(buffer_span(&answer), &settings_of(front)->heard);
     buffer_free(&answer);
     struct shared_settings now;
     for (uint32_t i = 0; i < KV_SETTING_COUNT; i++) {
         now.chosen[i] = true;
-        now.values[i] = config_of(front)->heard.chosen[i] ? config_of(front)->heard.values[i]
+        now.values[i] = settings_of(front)->heard.chosen[i] ? settings_of(front)->heard.values[i]
                                                           : kv_setting_specs[i].usual;
     }
     return now;
@@ -183,7 +183,47 @@ static bool shared_set(struct front *front, uint32_t place, struct span value, b
     struct shared_settings tried;
     if (commit)
         cluster_settings_were_set(front);
-    return front_settings_choose(commit ? &config_of(front)->heard : &tried, place, value, why);
+    return front_settings_choose(commit ? &settings_of(front)->heard : &tried, place, value, why);
 }
 
 const struct config_family config_shared = {shared_name, shared_print, shared_set};
+
+/* ---- CONFIG SET ---- */
+
+bool front_config_is_valid(const struct front_call *call)
+{
+    FOR_FRONT_PARTS_IN(call->front, FRONT_PARTS_ALL, if (part->takes_config != NULL && !part->takes_config(call)) return false);
+    return true;
+}
+
+/* The replicated settings of a CONFIG SET without fault; false when there are none. */
+static bool shared_part(const struct front_call *call, struct shared_settings *out)
+{
+    if (call->spec->op != OP_CONFIG_SET || !front_config_is_valid(call))
+        return false;
+    bool any = false;
+    *out = (struct shared_settings){0};
+    for (uint32_t i = 2; i < call->words.count; i += 2) {
+        const char *name;
+        char why[WHY_SIZE_MAX];
+        for (uint32_t place = 0; (name = shared_name(call->front, place)) != NULL; place++)
+            if (front_same(call_argument(call, i), name))
+                any = front_settings_choose(out, place, call_argument(call, i + 1), why);
+    }
+    return any;
+}
+
+bool front_config_is_shared(const struct front_call *call)
+{
+    struct shared_settings settings;
+    return shared_part(call, &settings);
+}
+
+bool front_config_encode(const struct front_call *call, struct buffer *out)
+{
+    struct shared_settings settings;
+    if (!shared_part(call, &settings))
+        return false;
+    cluster_settings_expect(call->front, &settings);
+    return front_settings_encode(&settings, out);
+}

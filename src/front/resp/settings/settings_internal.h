@@ -2,7 +2,7 @@
 #ifndef LOCKSTEP_FRONT_SETTINGS_SETTINGS_INTERNAL_H
 #define LOCKSTEP_FRONT_SETTINGS_SETTINGS_INTERNAL_H
 
-#include "front/resp/config/front_config.h"
+#include "front/resp/settings/parameters.h"
 #include "front/resp/settings/cluster_settings.h"
 
 /* The places of the options. Those of enum kv_setting come first. */

@@ -12,7 +12,6 @@
 
 #include "base/crc32c.h"
 #include "base/number.h"
-#include "front/resp/config/config_state.h"
 #include "front/resp/core/front_rules.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/settings/settings_internal.h"
@@ -130,8 +129,8 @@ static struct own_option option_now(const struct front *front, const struct sett
         return (struct own_option){.given = users->size > 0,
                                    .value = users->size > 0 ? crc32c(0, users->data, users->size) : 0};
     default:
-        return (struct own_option){.given = config_of(front)->wished.chosen[place],
-                                   .value = config_of(front)->wished.values[place]};
+        return (struct own_option){.given = settings_of(front)->wished.chosen[place],
+                                   .value = settings_of(front)->wished.values[place]};
     }
 }
 

@@ -2,9 +2,9 @@
 #include "front/resp/shards/all_shards.h"
 
 #include "base/time.h"
-#include "front/resp/cluster/cluster.h"
 #include "front/resp/core/front_rules.h"
 #include "front/resp/core/front_text.h"
+#include "front/resp/shards/cluster_share.h"
 #include "front/resp/shards/shard_cover.h"
 #include "front/resp/shards/shards_rules.h"
 #include "service/directory/directory_transfers.h"

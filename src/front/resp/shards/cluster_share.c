@@ -3,8 +3,8 @@
  * prefix have keys in all slots; the owner of slot 0 reports them. The keys of a prefix that is kept together go by
  * their slots. */
 #include "contract/tool_name.h"
-#include "front/resp/cluster/cluster.h"
 #include "front/resp/core/topology/slot_map.h"
+#include "front/resp/shards/cluster_share.h"
 #include "service/directory/directory_shards.h"
 
 /* False: the connection sees all keys. */

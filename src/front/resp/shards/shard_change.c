@@ -2,7 +2,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "front/resp/config/front_config.h"
+#include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_directory.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/shards/shard_request.h"

@@ -1,9 +1,9 @@
 /* Gaps and overlaps among the answers of shards (shard_cover.h). */
 #include "front/resp/shards/shard_cover.h"
 
-#include "front/resp/cluster/cluster.h"
 #include "front/resp/core/front_rules.h"
 #include "front/resp/shards/all_shards.h"
+#include "front/resp/shards/cluster_share.h"
 #include "front/resp/shards/shards_rules.h"
 #include "service/directory/directory_transfers.h"
 #include "service/kv/tx/tx_words.h"

@@ -1,7 +1,6 @@
 /* INFO keyspace and DEBUG DIGEST over all shards (all_shards.h).
  *
  * Any other INFO is answered from the node's own copies, so that it also works without a quorum. */
-#include "front/resp/cluster/cluster.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/shards/all_shards.h"
 

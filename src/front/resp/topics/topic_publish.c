@@ -27,16 +27,6 @@ enum front_outcome topic_publish(struct front_call *call, const struct topic *to
     return FRONT_DONE;
 }
 
-bool topic_is_heard_by(const struct front *front, unsigned kind, struct span name)
-{
-    struct kv *topics = node_topics(front->node);
-    struct topic topic;
-    if (kind == AUDIENCE_WATCHERS)
-        return kv_topic_named(topics, name, &topic);
-    return kind == TOPIC_PATTERN ? kv_topics_may_match(topics, name)
-                                 : kind == TOPIC_CHANNEL && kv_topic_of(topics, name, &topic);
-}
-
 bool topic_is_heard_on(const struct connection *connection)
 {
     for (unsigned kind = 0; kind < AUDIENCE_KINDS; kind++)

@@ -19,9 +19,7 @@ extern const struct topic_door topic_door;
 #define TOPIC_IN_TRANSACTION                                                                                           \
     "ERR the channel belongs to a topic, which takes no PUBLISH in a transaction; send it alone"
 enum front_outcome topic_publish(struct front_call *call, const struct topic *topic);
-/* Could a subscription of that kind and name bring messages of a topic? */
-bool topic_is_heard_by(const struct front *front, unsigned kind, struct span name);
-/* Does it have one, or watch a topic? */
+/* Does it have a subscription that could bring messages of a topic, or watch one? */
 bool topic_is_heard_on(const struct connection *connection);
 
 front_plain front_group_view, front_group_view_members;

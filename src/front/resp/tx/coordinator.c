@@ -2,7 +2,6 @@
  * handed in; so who has something to hand in is put in a list, for the front's turn. */
 #include "front/resp/tx/coordinator.h"
 
-#include "front/resp/multi/front_watch.h"
 #include "front/resp/tx/tx_loans.h"
 #include "front/resp/tx/tx_state.h"
 

@@ -17,7 +17,6 @@
 #include "front/resp/multi/multi_state.h"
 #include "front/resp/shards/shards_rules.h"
 #include "front/resp/core/front_text.h"
-#include "front/resp/multi/front_watch.h"
 #include "front/resp/tx/tx.h"
 #include "node/node_shards.h"
 #include "node/node_tie.h"

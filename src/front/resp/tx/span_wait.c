@@ -407,7 +407,7 @@ static void withdraw(struct span_wait *wait)
     }
     buffer_clear(&connection->blocking);
     if (span_words_encode(words, true, &connection->blocking))
-        handover_withdraw(connection);
+        block_withdraw(connection);
     else
         connection_break(connection);
 }

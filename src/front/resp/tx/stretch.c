@@ -9,7 +9,6 @@
  *
  * In cluster client mode a pipeline keeps its order only within a slot, and needs no stretches
  * (cluster/cluster_scatter.c). */
-#include "front/resp/cluster/cluster.h"
 #include "front/resp/core/front_rules.h"
 #include "front/resp/core/front_wrapper.h"
 #include "front/resp/memory/front_growth.h"

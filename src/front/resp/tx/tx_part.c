@@ -2,6 +2,7 @@
 #include "front/resp/core/front_wrapper.h"
 #include "front/resp/tx/drive/drive.h"
 #include "front/resp/shards/all_shards.h"
+#include "front/resp/tx/span_wait.h"
 #include "front/resp/tx/tx.h"
 #include "front/resp/tx/tx_do.h"
 #include "front/resp/tx/tx_state.h"
@@ -32,6 +33,12 @@ static void resume_deferred(struct connection *connection)
 {
     if (connection->deferred > 0)
         defer_resume(connection);
+}
+
+static void freed(struct connection *connection)
+{
+    span_wait_free(connection);
+    tx_abandon(connection);
 }
 
 static enum front_outcome take(struct front_call *call)
@@ -117,7 +124,7 @@ const struct front_part tx_front_part = {
     .on_connection[CONNECTION_REFUSED] = tx_refused,
     .on_connection[CONNECTION_DEFERS] = defer_go_on,
     .on_connection[CONNECTION_HAS_MEMORY] = resume_deferred,
-    .on_connection[CONNECTION_FREED] = tx_abandon,
+    .on_connection[CONNECTION_FREED] = freed,
     .gate[GATE_ADMIT] = tx_do_admit,
     .gate[GATE_TAKE] = take,
     .gate[GATE_ROUTE] = route,

@@ -1,5 +1,7 @@
 /* What follows from the port by which a client came: the addresses that it is told, and its mode (client_mode.h). */
+#include "access/figure_writer.h"
 #include "front/resp/core/front_internal.h"
+#include "front/resp/core/front_text.h"
 #include "node/node_ports.h"
 #include "service/directory/directory_shards.h"
 
@@ -36,4 +38,19 @@ bool cluster_speaks_for_itself(const struct connection *connection)
 {
     return cluster_mode_of(connection) == CLIENT_MODE_CLUSTER &&
            directory_is_sharded(node_directory(connection->front->node));
+}
+
+void front_print_client_address(const struct front_call *call, struct span address, struct buffer *out)
+{
+    struct buffer text;
+    struct span host, port;
+    buffer_init(&text, call->front->heap);
+    front_split_address(address, &host, &port);
+    if (call->connection != NULL)
+        host = front_host_for(call->connection, host);
+    if (port.size > 0 && host.size > 0)
+        front_print(&text, memchr(host.data, ':', host.size) != NULL ? "[%.*s]:%.*s" : "%.*s:%.*s", (int)host.size,
+                    (const char *)host.data, (int)port.size, (const char *)port.data);
+    figure_put(out, .client_address, buffer_span(&text));
+    buffer_free(&text);
 }
