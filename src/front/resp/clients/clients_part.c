@@ -62,8 +62,8 @@ static void begin_turn(struct front *front)
     int64_t gap_ns = front->now_ns - front->last_turn_ns;
     if (front->client_timeout_ns > 0 && gap_ns > HELD_UP_NS)
         excuse_silence(front, gap_ns - TIMEOUT_LOOK_NS);
-    if (front->writes_paused_ns <= front->now_ns)
-        front->writes_paused_ns = 0;
+    if (clients_of(front)->writes_paused_ns <= front->now_ns)
+        clients_of(front)->writes_paused_ns = 0;
 }
 
 static void end_turn(struct front *front)
@@ -97,12 +97,12 @@ static bool is_idle(const struct front *front)
 static int64_t look_ns(const struct front *front)
 {
     return front_earlier_ns(clients_of(front)->sweep_ns,
-                            front->writes_paused_ns != 0 ? front->writes_paused_ns : INT64_MAX);
+                            clients_of(front)->writes_paused_ns != 0 ? clients_of(front)->writes_paused_ns : INT64_MAX);
 }
 
 static bool attends_all(const struct front *front)
 {
-    return front->writes_paused_ns != 0;
+    return clients_of(front)->writes_paused_ns != 0;
 }
 
 static void check_memory(struct connection *connection)

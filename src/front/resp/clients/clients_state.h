@@ -5,7 +5,8 @@
 #include "front/resp/core/front_internal.h"
 
 struct clients_state {
-    int64_t all_paused_ns;            /* until then; never later than front.writes_paused_ns */
+    int64_t writes_paused_ns;         /* until then; 0 without a pause */
+    int64_t all_paused_ns;            /* never later than that */
     uint32_t sweep_place, sweep_left; /* places that the sweep's present round has not seen */
     int64_t sweep_ns;                 /* without a timeout or a soft limit, the next round does not begin before then */
 };

@@ -41,14 +41,14 @@ static bool transaction_may_write(const struct connection *connection)
 int64_t front_paused_until_ns(const struct front_call *call)
 {
     struct front *front = call->front;
-    if (front->writes_paused_ns == 0 || call->spec->op == OP_CLIENT_UNPAUSE)
+    if (clients_of(front)->writes_paused_ns == 0 || call->spec->op == OP_CLIENT_UNPAUSE)
         return 0;
     if (clients_of(front)->all_paused_ns > front->now_ns)
         return clients_of(front)->all_paused_ns;
     bool writes = front_multi_open(call->connection)
                       ? front_is_exec(call) && transaction_may_write(call->connection)
                       : may_write(front, call->spec, call_argument(call, call->words.count > 1));
-    return writes ? front->writes_paused_ns : 0;
+    return writes ? clients_of(front)->writes_paused_ns : 0;
 }
 
 /* CLIENT PAUSE milliseconds [WRITE | ALL]. No pause shortens another. */
@@ -68,8 +68,8 @@ void front_client_pause(struct front_call *call, struct buffer *reply)
     } else {
         int64_t until_ns = ms < (INT64_MAX - now_ns) / NS_PER_MS ? now_ns + ms * NS_PER_MS : INT64_MAX;
         front_wake(front, FRONT_PART_clients);
-        if (until_ns > front->writes_paused_ns)
-            front->writes_paused_ns = until_ns;
+        if (until_ns > clients_of(front)->writes_paused_ns)
+            clients_of(front)->writes_paused_ns = until_ns;
         front_attend(front, FRONT_PART_clients);
         if (all && until_ns > clients_of(front)->all_paused_ns)
             clients_of(front)->all_paused_ns = until_ns;
@@ -80,7 +80,7 @@ void front_client_pause(struct front_call *call, struct buffer *reply)
 void front_client_unpause(struct front_call *call, struct buffer *reply)
 {
     struct front *front = call->front;
-    clients_of(front)->all_paused_ns = front->writes_paused_ns = 0;
+    clients_of(front)->all_paused_ns = clients_of(front)->writes_paused_ns = 0;
     park_wake_all(front, PARK_TIME);
     (void)reply_simple(reply, "OK");
 }

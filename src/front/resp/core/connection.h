@@ -203,7 +203,6 @@ struct connection {
     struct listener *listener; /* listen/listening.h */
     struct input_order *order; /* NULL until it is needed */
     struct errand *errand;
-    struct audit_entry *audited; /* its changes whose outcome is not known yet (log/audit.h) */
     uint64_t tie;                /* its number for services (front_tie.c); 0: none knows it */
     struct buffer blocking; /* its command that may wait, for SLOWLOG: the node does not keep it until the answer */
     struct read_session *session; /* consistency/read_session.h; NULL until it is needed */

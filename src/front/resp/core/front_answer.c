@@ -119,8 +119,7 @@ static const struct answer *count_answer(struct connection *connection, uint32_t
             answer = amended;
             fate = FATE_FAILED;
         }
-        if (connection->audited != NULL)
-            (void)parts_hear(ANSWER_FINAL, connection, sequence, answer);
+        (void)parts_hear(ANSWER_FINAL, connection, sequence, answer);
     }
     int64_t took_ns = end_ns - answer->taken_ns;
     front_count_command(front, slot->op, fate, took_ns);

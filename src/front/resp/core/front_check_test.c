@@ -124,7 +124,7 @@ static void test_parts_attend_only_while_they_have_a_reason(void **state)
     assert_int_equal(attending_to(idler, OP_BLPOP), 1U << FRONT_PART_block);
     assert_int_equal(attending_to(idler, OP_PING), FRONT_PARTS_ALL);
     PLANT(idler->lacks, LACKS_DATABASE, "GATES-1");
-    PLANT(world.front->full, true, "GATES-1");
+    PLANT(world.front->options.memory_bytes_max, 1 << 20, "GATES-1");
 }
 
 static void test_faults_in_the_reserve(void **state)

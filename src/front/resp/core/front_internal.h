@@ -41,7 +41,6 @@
 #include "front/resp/handover/handover_state.h"
 #include "front/resp/info/front_figures.h"
 #include "front/resp/listen/listening.h"
-#include "front/resp/log/audit.h"
 #include "front/resp/core/resp_parser.h"
 #include "front/resp/core/resp_writer.h"
 #include "front/resp/rights/rights.h"
@@ -149,8 +148,6 @@ struct front {
     struct park_queues parked;
 
     uint16_t memory_flags;     /* enum kv_flag */
-    bool full;                 /* there is more data than memory_bytes_max: as of the last turn */
-    bool memory_varies;        /* `memory_flags` depend on the command's keys (front_memory.h) */
     int64_t client_timeout_ns; /* CONFIG timeout; 0: none */
     struct front_counters counters;
     struct command_figures commands[FRONT_OPS_MAX]; /* by op */
@@ -160,7 +157,6 @@ struct front {
     bool error_was_uncertain; /* the last one was INDETERMINATE */
     struct command_log command_logs[COMMAND_LOG_KINDS];
     struct latency latency;
-    int64_t writes_paused_ns; /* until then; 0 without a pause */
     struct reserve reserve;
     struct listening listening;
     struct rights rights;
@@ -360,7 +356,7 @@ struct front_rates front_rates_now(const struct front *front);
 /* Of all groups here, since the last CONFIG RESETSTAT; false when no service tells any. */
 bool front_service_figures(const struct front *front, struct service_figures *out);
 void front_database_add(struct database_figures *sum, const struct database_figures *part);
-/* Sets `full` and `memory_flags`. */
+/* Finds out whether the node is full, and sets `memory_flags`. */
 void front_look_at_memory(struct front *front);
 /* Notes how much is used, for the peak. */
 void front_memory_look(struct front *front);

@@ -54,7 +54,7 @@ enum front_gate {
 enum answer_stage {
     ANSWER_ARRIVES, /* `sequence` is the connection's tail if the request has no slot any more */
     ANSWER_DOUBTED, /* it may be no final one. True: the part keeps the request, and the client hears nothing yet */
-    ANSWER_FINAL,   /* its op takes long (front_takes_long), and the connection has changes that are audited */
+    ANSWER_FINAL,   /* its op takes long (front_takes_long) */
     ANSWER_LEAVES,  /* True: the part answers the slot itself */
     ANSWER_STAGES,
 };

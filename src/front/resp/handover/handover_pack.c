@@ -62,7 +62,7 @@ static void packing_front(struct packing *packing, struct front *front)
 {
     struct handover *handover = &front->handover;
     front->access.last_caller_id = packing_number(packing, front->access.last_caller_id, INT64_MAX);
-    front->writes_paused_ns = packing_time(packing, front->writes_paused_ns);
+    clients_of(front)->writes_paused_ns = packing_time(packing, clients_of(front)->writes_paused_ns);
     clients_of(front)->all_paused_ns = packing_time(packing, clients_of(front)->all_paused_ns);
     front_wake(front, FRONT_PART_clients);
     front_attend(front, FRONT_PART_clients);

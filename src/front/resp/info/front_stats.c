@@ -3,6 +3,7 @@
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/info/info_state.h"
+#include "front/resp/log/audit.h"
 #include "node/node_members.h"
 
 enum { RATE_SPAN_MS = 1600, RATE_STEP_MS = 100 }; /* what a rate is averaged over, and how often it is noted */

@@ -3,6 +3,7 @@
 #include "base/number.h"
 #include "base/time.h"
 #include "base/version.h"
+#include "front/resp/clients/clients_state.h"
 #include "front/resp/cluster/cluster.h"
 #include "front/resp/core/topology/front_copies.h"
 #include "front/resp/info/front_clock.h"
@@ -12,6 +13,7 @@
 #include "front/resp/info/info_state.h"
 #include "front/resp/members/members_state.h"
 #include "front/resp/members/membership.h"
+#include "front/resp/memory/memory_state.h"
 #include "front/resp/routes/routes.h"
 #include "front/resp/sentinel/sentinel.h"
 #include "front/resp/settings/cluster_settings.h"
@@ -326,9 +328,9 @@ static void suspended_json(const struct front *front, struct buffer *out)
 /* What keeps this node from taking writes although its groups work. */
 static void refusals_json(const struct front *front, struct buffer *out)
 {
-    int64_t paused_ns = front->writes_paused_ns > front->now_ns ? front->writes_paused_ns - front->now_ns : 0;
+    int64_t paused_ns = clients_of(front)->writes_paused_ns > front->now_ns ? clients_of(front)->writes_paused_ns - front->now_ns : 0;
     figure_put(out, .writes_paused_ms, paused_ns / NS_PER_MS);
-    figure_put(out, .memory_full, front->full);
+    figure_put(out, .memory_full, memory_state_of(front)->full);
     const struct node_maxmemory limit = node_maxmemory(front->node);
     figure_put(out, .effective_maxmemory, limit.held);
     figure_put(out, .service_bytes, limit.uncounted);

@@ -114,8 +114,8 @@ static bool push(const struct front_call *call)
     memcpy(entry->texts, user, user_size);
     memcpy(entry->texts + user_size, command, command_size);
     entry->sets_level = call->spec->op == OP_CONFIG_SET && has_word(call, "loglevel");
-    entry->next = connection->audited;
-    connection->audited = entry;
+    entry->next = audit_client_of(connection)->entries;
+    audit_client_of(connection)->entries = entry;
     connection_attend(connection, FRONT_PART_log);
     return true;
 }
@@ -138,7 +138,7 @@ static void finish(struct connection *connection, struct audit_entry **list, enu
 
 static bool head_is(const struct connection *connection, enum stage stage)
 {
-    return connection->audited != NULL && connection->audited->stage == stage;
+    return audit_client_of(connection)->entries != NULL && audit_client_of(connection)->entries->stage == stage;
 }
 
 void audit_describe(const struct front_call *call)
@@ -152,8 +152,8 @@ void audit_describe(const struct front_call *call)
 
 void audit_forget(struct connection *connection)
 {
-    for (const struct audit_entry *entry; (entry = connection->audited) != NULL;)
-        finish(connection, &connection->audited,
+    for (const struct audit_entry *entry; (entry = audit_client_of(connection)->entries) != NULL;)
+        finish(connection, &audit_client_of(connection)->entries,
                entry->stage == STAGE_SUBMITTED || entry->asked ? OUTCOME_UNKNOWN : OUTCOME_NONE);
 }
 
@@ -176,20 +176,20 @@ static void await_reply(const struct connection *connection, struct audit_entry 
 static void end_present(const struct front_call *call, bool failed, bool submitted)
 {
     struct connection *connection = call->connection;
-    struct audit_entry *entry = connection->audited;
+    struct audit_entry *entry = audit_client_of(connection)->entries;
     if (call->collected && !failed && !connection->broken && travels(call)) {
         entry->stage = STAGE_COLLECTED;
         entry->in_transaction = true;
         entry->position = connection->transaction->count - connection->transaction->local_count - 1;
     } else if (call->collected) {
-        finish(connection, &connection->audited, OUTCOME_NONE); /* audit_executed_locally logs it if it runs */
+        finish(connection, &audit_client_of(connection)->entries, OUTCOME_NONE); /* audit_executed_locally logs it if it runs */
     } else if (submitted) {
         await_reply(connection, entry);
     } else if (failed) {
-        finish(connection, &connection->audited,
+        finish(connection, &audit_client_of(connection)->entries,
                entry->asked && call->front->error_was_uncertain ? OUTCOME_UNKNOWN : OUTCOME_NONE);
     } else {
-        finish(connection, &connection->audited, connection->broken ? OUTCOME_UNKNOWN : OUTCOME_DONE);
+        finish(connection, &audit_client_of(connection)->entries, connection->broken ? OUTCOME_UNKNOWN : OUTCOME_DONE);
     }
 }
 
@@ -197,8 +197,8 @@ static void end_present(const struct front_call *call, bool failed, bool submitt
 static void end_transaction(struct connection *connection, bool submitted)
 {
     while (!submitted && head_is(connection, STAGE_COLLECTED))
-        finish(connection, &connection->audited, OUTCOME_NONE);
-    for (struct audit_entry *entry = connection->audited; entry != NULL && entry->stage == STAGE_COLLECTED;
+        finish(connection, &audit_client_of(connection)->entries, OUTCOME_NONE);
+    for (struct audit_entry *entry = audit_client_of(connection)->entries; entry != NULL && entry->stage == STAGE_COLLECTED;
          entry = entry->next)
         await_reply(connection, entry);
 }
@@ -210,7 +210,7 @@ void audit_attempted(const struct front_call *call, const struct front_attempt *
     if (head_is(connection, STAGE_PRESENT) && attempt->done)
         end_present(call, attempt->failed, attempt->submitted);
     else if (head_is(connection, STAGE_PRESENT))
-        connection->audited->asked |= errand != NULL && errand->sent && !errand->read;
+        audit_client_of(connection)->entries->asked |= errand != NULL && errand->sent && !errand->read;
     if (attempt->done && !front_multi_open(connection))
         end_transaction(connection, attempt->submitted);
 }
@@ -219,8 +219,8 @@ void audit_executed_locally(const struct front_call *call, bool failed)
 {
     if (!audit_covers(call->spec->op) || failed || travels(call) || !push(call))
         return;
-    call->connection->audited->in_transaction = true;
-    finish(call->connection, &call->connection->audited, OUTCOME_DONE);
+    audit_client_of(call->connection)->entries->in_transaction = true;
+    finish(call->connection, &audit_client_of(call->connection)->entries, OUTCOME_DONE);
 }
 
 static enum outcome outcome_of(const struct answer *answer)
@@ -236,7 +236,7 @@ static enum outcome outcome_of(const struct answer *answer)
 static struct audit_entry *take_waiting(struct connection *connection, uint32_t sequence)
 {
     struct audit_entry *taken = NULL;
-    for (struct audit_entry **link = &connection->audited, *entry; (entry = *link) != NULL;) {
+    for (struct audit_entry **link = &audit_client_of(connection)->entries, *entry; (entry = *link) != NULL;) {
         if (entry->stage != STAGE_SUBMITTED || entry->sequence != sequence) {
             link = &entry->next;
             continue;

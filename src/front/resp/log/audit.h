@@ -4,8 +4,7 @@
  * have another user by then. The description waits in a list of the connection until the outcome is known. It is passed
  * to the host unless the command has certainly changed nothing.
  *
- * None of these commands takes the short path of front_execute, and all count as taking long (front_takes_long). The
- * functions here are called only inside those two branches, so GET and SET pay nothing for them. */
+ * The part attends to these commands, and all count as taking long (front_takes_long), so GET and SET pay nothing. */
 #ifndef LOCKSTEP_FRONT_LOG_AUDIT_H
 #define LOCKSTEP_FRONT_LOG_AUDIT_H
 

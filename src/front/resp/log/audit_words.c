@@ -4,6 +4,7 @@
 #include "base/escape.h"
 #include "contract/text.h"
 #include "front/resp/core/front_text.h"
+#include "front/resp/log/audit.h"
 
 enum { WORD_SIZE = 140, END_SIZE = 64 }; /* of one escaped word, and of what follows the last */
 

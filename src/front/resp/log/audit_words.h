@@ -3,6 +3,7 @@
 #define LOCKSTEP_FRONT_LOG_AUDIT_WORDS_H
 
 #include "front/resp/core/front_internal.h"
+#include "front/resp/log/audit.h"
 
 /* Writes the name and the arguments. Passwords and their hashes are left out, and what is too long is cut. */
 void audit_print_command(const struct front_call *call, char out[AUDIT_COMMAND_SIZE]);

@@ -1,4 +1,5 @@
 /* Where the front calls the part `log` (core/part.h). */
+#include "front/resp/log/audit.h"
 #include "front/resp/log/log_state.h"
 
 /* No reply has claimed what a script has done, so its client no longer waits. */
@@ -31,18 +32,20 @@ static bool attends_op(const struct command_spec *spec)
 
 static bool attends_connection(const struct connection *connection)
 {
-    return connection->audited != NULL;
+    return audit_client_of(connection)->entries != NULL;
 }
 
 static bool hear_outcome(struct connection *connection, uint32_t sequence, const struct answer *answer)
 {
-    audit_answered(connection, sequence, answer);
+    if (attends_connection(connection))
+        audit_answered(connection, sequence, answer);
     return false;
 }
 
 const struct front_part log_front_part = {
     .name = "log",
     .front_size = sizeof(struct audit),
+    .connection_size = sizeof(struct audit_client),
     .turn[PHASE_LOOKS] = turn,
     .is_idle = is_idle,
     .on_connection[CONNECTION_FREED] = audit_forget,

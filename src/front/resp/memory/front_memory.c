@@ -2,6 +2,7 @@
 #include "front/resp/memory/front_memory.h"
 
 #include "front/resp/core/front_wrapper.h"
+#include "front/resp/memory/memory_state.h"
 #include "front/resp/settings/cluster_settings.h"
 #include "node/node_maxmemory.h"
 #include "node/node_members.h"
@@ -20,18 +21,18 @@ void front_look_at_memory(struct front *front)
     enum node_memory memory = node_memory(front->node, limit);
     if (memory == MEMORY_EVICTS && !cluster_settings_allow_eviction(front))
         memory = node_memory(front->node, node_data_bytes(front->node) / 8 * 9 + 1024);
-    front->full = memory == MEMORY_FULL;
+    memory_state_of(front)->full = memory == MEMORY_FULL;
     front->memory_flags = flags_of(memory);
-    front->memory_varies = node_memory_varies(front->node);
-    if (front->full || front->memory_varies || front->options.memory_bytes_max != 0)
+    memory_state_of(front)->varies = node_memory_varies(front->node);
+    if (memory_state_of(front)->full || memory_state_of(front)->varies || front->options.memory_bytes_max != 0)
         front_attend(front, FRONT_PART_memory);
 }
 
 uint16_t front_memory_flags(const struct front *front, uint32_t group)
 {
-    if (front->memory_varies)
+    if (memory_state_of(front)->varies)
         return flags_of(node_group_memory(front->node, group));
-    return front->full ? KV_FLAG_FULL : front->memory_flags;
+    return memory_state_of(front)->full ? KV_FLAG_FULL : front->memory_flags;
 }
 
 /* The flags that any of a command's groups has, and that all of them have. */
@@ -110,9 +111,9 @@ static uint16_t flags_for(const struct front_call *call)
 void front_choose_memory(const struct front_call *call)
 {
     struct front *front = call->front;
-    if (front->memory_varies)
+    if (memory_state_of(front)->varies)
         front->memory_flags = flags_for(call);
-    else if (front->full)
+    else if (memory_state_of(front)->full)
         front->memory_flags = KV_FLAG_FULL;
     if (front->memory_flags == KV_FLAG_FULL && removes_once(call))
         front->memory_flags = 0;

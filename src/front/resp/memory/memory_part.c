@@ -33,7 +33,7 @@ static enum front_outcome admit(struct front_call *call)
 
 static bool attends_all(const struct front *front)
 {
-    return front->full || front->memory_varies || front->options.memory_bytes_max != 0;
+    return memory_state_of(front)->full || memory_state_of(front)->varies || front->options.memory_bytes_max != 0;
 }
 
 static enum front_outcome resume(struct front_call *call)
@@ -50,7 +50,7 @@ static enum front_outcome weigh(struct front_call *call)
 
 const struct front_part memory_front_part = {
     .name = "memory",
-    .front_size = sizeof(struct growth_claims),
+    .front_size = sizeof(struct memory_state),
     .connection_size = sizeof(struct growth),
     .free = free_state,
     .turn[PHASE_LOOKS] = turn,

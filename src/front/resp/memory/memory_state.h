@@ -5,9 +5,20 @@
 #include "front/resp/core/front_internal.h"
 #include "front/resp/memory/front_growth.h"
 
-static inline struct growth_claims *claims_of(const struct front *front)
+struct memory_state {
+    bool full;   /* there is more data than memory_bytes_max: as of the last turn */
+    bool varies; /* front.memory_flags depend on the command's keys (front_memory.h) */
+    struct growth_claims claims;
+};
+
+static inline struct memory_state *memory_state_of(const struct front *front)
 {
     return front_state(front, FRONT_PART_memory);
+}
+
+static inline struct growth_claims *claims_of(const struct front *front)
+{
+    return &memory_state_of(front)->claims;
 }
 
 static inline struct growth *growth_of(const struct connection *connection)

@@ -8,6 +8,7 @@
  *
  * A transaction with keys of several groups is executed by tx/. */
 #include "base/panic.h"
+#include "front/resp/log/audit.h"
 #include "front/resp/memory/front_growth.h"
 #include "front/resp/info/front_node_memory.h"
 #include "front/resp/core/front_wrapper.h"

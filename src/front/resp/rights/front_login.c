@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
+#include "front/resp/log/audit.h"
 #include "front/resp/rights/rights_state.h"
 #include "front/resp/rights/secrets.h"
 

@@ -4,6 +4,7 @@
 #include "base/time.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
+#include "front/resp/log/audit.h"
 
 enum { LIKE_LOOKED_AT = 10, SHOWN_USUAL = 10, CLIENT_SIZE_MAX = 1024 };
 static const int64_t LIKE_NS = 60 * NS_PER_S;

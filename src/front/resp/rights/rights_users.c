@@ -2,6 +2,7 @@
 #include "base/array.h"
 #include "base/hash.h"
 #include "front/resp/core/front_internal.h"
+#include "front/resp/log/audit.h"
 #include "front/resp/rights/rights_state.h"
 #include "front/resp/rights/secrets.h"
 #include "front/resp/tx/coordinator.h"

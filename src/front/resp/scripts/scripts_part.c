@@ -1,5 +1,6 @@
 /* The part `scripts` (core/part.h): what the scripts of this front's clients call is counted and logged. */
 #include "front/resp/core/front_internal.h"
+#include "front/resp/log/audit.h"
 #include "front/resp/shards/shard_usage.h"
 
 static void count_command(void *front, uint16_t op, bool executed, bool failed)

@@ -2,6 +2,7 @@
 #include "base/compare.h"
 #include "base/time.h"
 #include "front/resp/core/front_text.h"
+#include "front/resp/log/audit.h"
 #include "front/resp/tx/coordinator.h"
 #include "front/resp/tx/tx_state.h"
 #include "node/node_service_log.h"
