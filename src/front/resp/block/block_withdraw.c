@@ -1,5 +1,5 @@
-/* Taking a waiter back, so that its command can be given again after a handover (handover/handover_again.c). A reader of
- * streams first asks its group for the ids that `$` stands for. */
+/* Taking a waiter back, so that its command can be given again after a handover (handover/handover_again.c). A reader
+ * of streams first asks its group for the ids that `$` stands for. */
 #include "front/resp/block/block_state.h"
 #include "front/resp/block/span_words.h"
 

@@ -1,6 +1,7 @@
 /* Commands that may wait for a key go tied to their connection (front_tie.c).
  *
  * Where that is not possible they go as any other, and the service answers at once. */
+#include "base/panic.h"
 #include "front/resp/block/block_state.h"
 #include "front/resp/block/span_words.h"
 #include "service/kv/limits/kv_room.h"
@@ -18,6 +19,7 @@ static unsigned room_of_waiter(const struct front_call *call)
 
 enum front_outcome front_block(struct front_call *call, uint32_t group)
 {
+    invariant((call->spec->flags & CMD_BLOCKING) != 0, "only a blocking command waits for a key");
     struct front *front = call->front;
     struct connection *connection = call->connection;
     uint32_t updates = connection->caller.updates;

@@ -7,7 +7,8 @@
 
 static enum front_outcome settings_fetched(struct front_call *call)
 {
-    (void)front_settings_read(buffer_span(&call->connection->errand->parts[0].answer), &settings_of(call->front)->heard);
+    (void)front_settings_read(buffer_span(&call->connection->errand->parts[0].answer),
+                              &settings_of(call->front)->heard);
     return front_execute_plain(call, front_config_get);
 }
 

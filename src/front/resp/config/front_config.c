@@ -292,7 +292,8 @@ bool front_check_setting(struct front *front, const struct front_setting *settin
 static bool wish(struct front *front, uint32_t place, struct span value, char *why)
 {
     snprintf(why, WHY_SIZE_MAX, "%s", NOT_OF_GATEWAY);
-    if (!node_can(front->node)->change_cluster || !front_settings_choose(&settings_of(front)->wished, place, value, why))
+    if (!node_can(front->node)->change_cluster ||
+        !front_settings_choose(&settings_of(front)->wished, place, value, why))
         return false;
     settings_of(front)->wished_places |= UINT64_C(1) << place;
     return true;

@@ -38,6 +38,7 @@ static inline struct connection_link *link_of(struct connection *connection, enu
 
 void connection_list_add(struct connection *connection, enum connection_list list)
 {
+    invariant(list < LIST_SUBSCRIBING || connection->order != NULL, "the links of these lists are in `order`");
     struct connection_link *link = link_of(connection, list);
     if (connection_is_in(connection, list))
         return;

@@ -1,4 +1,5 @@
 /* Errands (front_errand.h). Each question is an ask, and has a slot, of which the client hears nothing. */
+#include "base/panic.h"
 #include "front/resp/core/front_errand.h"
 #include "node/node_shards.h"
 
@@ -46,6 +47,7 @@ struct errand_part *errand_add_part(struct connection *connection, uint32_t grou
 
 void errand_remove_part(struct errand *errand, uint32_t place)
 {
+    invariant(place < errand->count, "an errand loses only a part that it has");
     struct errand_part *part = &errand->parts[place];
     buffer_free(&part->answer);
     buffer_free(&part->kept);
@@ -171,6 +173,7 @@ void errand_postpone(struct connection *connection, int64_t until_ns)
 
 void errand_release(struct connection *connection)
 {
+    invariant(connection->gone && connection->pending == 0, "the client is gone, and the node has answered everything");
     if (connection->errand != NULL && connection->errand->alone != NULL)
         errand_postpone(connection, PARK_AT_ONCE);
     else

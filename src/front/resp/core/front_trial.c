@@ -1,4 +1,5 @@
 /* Writes that are tried as reads (front_trial.h). */
+#include "base/panic.h"
 #include "front/resp/core/front_trial.h"
 #include "node/node_shards.h"
 
@@ -65,6 +66,7 @@ static bool keep_command(struct front *front, struct slot *slot)
 
 bool trial_failed(struct connection *connection, uint32_t sequence, const struct answer *answer)
 {
+    invariant(connection->caller.trials > 0, "a trial counts until it is answered");
     bool counts = answer->kind != ANSWER_VALUE || (sequence == connection->head && is_value(answer->bytes));
     if (!counts && !connection->broken && !keep_command(connection->front, connection_slot(connection, sequence)))
         connection_break(connection);

@@ -73,17 +73,17 @@ enum front_phase {
 
 /* When a part is called for one connection. */
 enum connection_moment {
-    CONNECTION_MADE,       /* its state is zeroed */
-    CONNECTION_ACCEPTED,   /* it has its addresses, and counts as a client */
-    CONNECTION_EMBEDDED,   /* connection_embed */
-    CONNECTION_REFUSED,    /* one of its commands was refused before it was executed */
-    CONNECTION_RECEIVED,   /* input has been executed; only for parts that are awake */
-    CONNECTION_STALLED,    /* its input waits, or has grown while it waits */
-    CONNECTION_DEFERS,     /* the node has answered one of its requests, and others are deferred */
-    CONNECTION_ANSWERED,   /* its oldest request was answered; only for a connection with a listener */
-    CONNECTION_HAS_MEMORY, /* it has waited for the reserve, and is served now */
+    CONNECTION_MADE,               /* its state is zeroed */
+    CONNECTION_ACCEPTED,           /* it has its addresses, and counts as a client */
+    CONNECTION_EMBEDDED,           /* connection_embed */
+    CONNECTION_REFUSED,            /* one of its commands was refused before it was executed */
+    CONNECTION_RECEIVED,           /* input has been executed; only for parts that are awake */
+    CONNECTION_STALLED,            /* its input waits, or has grown while it waits */
+    CONNECTION_DEFERS,             /* the node has answered one of its requests, and others are deferred */
+    CONNECTION_ANSWERED,           /* its oldest request was answered; only for a connection with a listener */
+    CONNECTION_HAS_MEMORY,         /* it has waited for the reserve, and is served now */
     CONNECTION_UNKNOWN_SUBSCRIBER, /* it must stall until `default` has been told the subscriptions that it has */
-    CONNECTION_BROKEN,     /* it takes and sends nothing more */
+    CONNECTION_BROKEN,             /* it takes and sends nothing more */
     CONNECTION_FREED,
     CONNECTION_MOMENTS,
 };

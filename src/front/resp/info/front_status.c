@@ -328,7 +328,9 @@ static void suspended_json(const struct front *front, struct buffer *out)
 /* What keeps this node from taking writes although its groups work. */
 static void refusals_json(const struct front *front, struct buffer *out)
 {
-    int64_t paused_ns = clients_of(front)->writes_paused_ns > front->now_ns ? clients_of(front)->writes_paused_ns - front->now_ns : 0;
+    int64_t paused_ns = clients_of(front)->writes_paused_ns > front->now_ns
+                            ? clients_of(front)->writes_paused_ns - front->now_ns
+                            : 0;
     figure_put(out, .writes_paused_ms, paused_ns / NS_PER_MS);
     figure_put(out, .memory_full, memory_state_of(front)->full);
     const struct node_maxmemory limit = node_maxmemory(front->node);

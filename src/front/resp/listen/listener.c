@@ -1,4 +1,5 @@
 /* Listeners (listening.h): their audiences and their pushes. */
+#include "base/panic.h"
 #include "base/time.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
@@ -109,6 +110,7 @@ void listener_leave(struct connection *connection, unsigned kind, struct span na
 
 struct span listener_name(const struct connection *connection, unsigned kind, uint32_t place)
 {
+    invariant(place < listener_count(connection, kind), "a listener has that many names");
     struct span key = items_at(&connection->listener->names, first_rank(connection->listener, kind) + place).key;
     return span_of(key.data + 1, key.size - 1);
 }

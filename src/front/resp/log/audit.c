@@ -182,7 +182,8 @@ static void end_present(const struct front_call *call, bool failed, bool submitt
         entry->in_transaction = true;
         entry->position = connection->transaction->count - connection->transaction->local_count - 1;
     } else if (call->collected) {
-        finish(connection, &audit_client_of(connection)->entries, OUTCOME_NONE); /* audit_executed_locally logs it if it runs */
+        finish(connection, &audit_client_of(connection)->entries, OUTCOME_NONE); /* audit_executed_locally logs it if it
+                                                                                    runs */
     } else if (submitted) {
         await_reply(connection, entry);
     } else if (failed) {
@@ -198,8 +199,8 @@ static void end_transaction(struct connection *connection, bool submitted)
 {
     while (!submitted && head_is(connection, STAGE_COLLECTED))
         finish(connection, &audit_client_of(connection)->entries, OUTCOME_NONE);
-    for (struct audit_entry *entry = audit_client_of(connection)->entries; entry != NULL && entry->stage == STAGE_COLLECTED;
-         entry = entry->next)
+    for (struct audit_entry *entry = audit_client_of(connection)->entries;
+         entry != NULL && entry->stage == STAGE_COLLECTED; entry = entry->next)
         await_reply(connection, entry);
 }
 

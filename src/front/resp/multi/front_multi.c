@@ -81,6 +81,7 @@ static void queue_change_of_users(struct front_call *call)
 
 void front_multi_queue(struct front_call *call)
 {
+    invariant(front_multi_open(call->connection), "only an open transaction collects commands");
     struct transaction *transaction = call->connection->transaction;
     bool of_users = rights_op_changes(call->spec->op);
     bool local = (call->spec->kind == COMMAND_FRONT && !of_users) || front_reports_node_memory(call);

@@ -7,7 +7,7 @@
 bool front_covers_all_groups(const struct front *front)
 {
     return settings_of(front)->scope == SCOPE_BY_BIRTH ? node_birth_level(front->node) >= LEVEL_TYPES
-                                                     : settings_of(front)->scope == SCOPE_ALL_GROUPS;
+                                                       : settings_of(front)->scope == SCOPE_ALL_GROUPS;
 }
 
 /* The scope `default-group` leaves them out, but never the shards. */

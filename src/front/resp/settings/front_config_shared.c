@@ -135,7 +135,7 @@ struct shared_settings front_settings_now(struct front *front)
     for (uint32_t i = 0; i < KV_SETTING_COUNT; i++) {
         now.chosen[i] = true;
         now.values[i] = settings_of(front)->heard.chosen[i] ? settings_of(front)->heard.values[i]
-                                                          : kv_setting_specs[i].usual;
+                                                            : kv_setting_specs[i].usual;
     }
     return now;
 }
@@ -192,7 +192,8 @@ const struct config_family config_shared = {shared_name, shared_print, shared_se
 
 bool front_config_is_valid(const struct front_call *call)
 {
-    FOR_FRONT_PARTS_IN(call->front, FRONT_PARTS_ALL, if (part->takes_config != NULL && !part->takes_config(call)) return false);
+    FOR_FRONT_PARTS_IN(call->front, FRONT_PARTS_ALL,
+                       if (part->takes_config != NULL && !part->takes_config(call)) return false);
     return true;
 }
 

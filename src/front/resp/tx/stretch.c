@@ -9,6 +9,7 @@
  *
  * In cluster client mode a pipeline keeps its order only within a slot, and needs no stretches
  * (cluster/cluster_scatter.c). */
+#include "base/panic.h"
 #include "front/resp/core/front_rules.h"
 #include "front/resp/core/front_wrapper.h"
 #include "front/resp/memory/front_growth.h"
@@ -91,6 +92,7 @@ enum front_outcome stretch_join(struct front_call *call)
 
 enum stretch_way stretch_run(struct connection *connection)
 {
+    invariant(connection->pending == 0, "a stretch runs when nothing of its connection is with the node");
     bool spans = connection->stretch_group == GROUP_SEVERAL;
     bool scatters = spans && front_rule_is_off(connection->front, SHARD_BATCH_UNORDERED);
     bool pays = spans && (scatters || connection->stretch >= STRETCH_COMMANDS_MIN);

@@ -2,6 +2,7 @@
  *
  * The transaction is planned from the encoded command, and keeps a copy of it. If a key gets another owner meanwhile,
  * the coordinator plans the copy again as a new one, and the client notices nothing. */
+#include "base/panic.h"
 #include "front/resp/core/front_errand.h"
 #include "front/resp/tx/span_wait.h"
 #include "front/resp/core/front_directory.h"
@@ -193,6 +194,8 @@ enum front_outcome tx_span_call(struct front_call *call)
 
 enum front_outcome errand_transact(struct front_call *call, front_control *then)
 {
+    invariant(call->connection->errand != NULL && call->connection->errand->count > 0,
+              "the errand has a part for the answer");
     struct connection *connection = call->connection;
     struct errand *errand = connection->errand;
     struct errand_part *part = &errand->parts[0];
