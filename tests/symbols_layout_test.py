@@ -5,8 +5,8 @@
 
 layout_test.py reads includes, so it cannot see a call through one of the public headers in src/node/. Here the kernel
 and the files beside it may use no part, a part may use exactly the parts that ARCHITECTURE.md lists for it, and that
-list may have no circle. The front's core reaches a part only through the list of parts and the table of commands,
-unless it is one of FRONT_CORE_CALLS. With --circle, this prints the largest circle among the front's objects instead.
+list may have no circle. The same holds for the front's core and parts, except that its table of commands names their
+functions. With --circle, this prints the largest circle among the front's objects instead.
 
 usage: symbols_layout_test.py [--self-test | --circle]
 """
@@ -20,60 +20,55 @@ import tempfile
 import typing
 
 from support.node_parts import part_uses
-from support.symbols import SOURCE, Use, largest_circle, objects_of, uses_among
+from support.symbols import SOURCE, largest_circle, objects_of, uses_among
 
-KERNEL = "kernel"
-
-# The struct by which the kernel calls a part. layout_test.py sees to it that no part names that of another.
-PART_TABLE = re.compile(r"[a-z]+_part")
-
-# The parts of the RESP front that lie on the path of a command, so that its core calls them directly.
-FRONT_CORE_CALLS = {"block", "cluster", "config", "consistency", "groups", "info", "listen", "log", "memory", "multi",
-                    "rights", "scripts", "shards", "topics", "tx"}
-FRONT_COMMAND_TABLE = "core/front_table.c"
+# The struct by which the kernel or the core calls a part. No part of the node names another's (layout_test.py).
+PART_TABLE = re.compile(r"[a-z]+(_front)?_part")
 
 
-def folder_of(path: str) -> str:
-    """A file that lies in no part's folder counts as the kernel's, or else parts could call each other through it."""
-    return path.split("/")[0] if "/" in path else KERNEL
+class Tree(typing.NamedTuple):
+    """A folder with a centre and parts."""
+
+    folder: str
+    centre: str
+    gatherer: str = ""  # a file of the centre that may name any part's functions
 
 
-def node_complaints(objects: dict[str, str], allowed: dict[str, set[str]]) -> typing.Iterator[str]:
-    for part in sorted(({folder_of(path) for path in objects} - {KERNEL}) ^ set(allowed)):
-        yield f"{part} must be both a folder of src/node/ and a row of the table of parts"
+NODE = Tree("src/node", "kernel")
+FRONT = Tree("src/front/resp", "core", "core/front_table.c")
+
+
+def complaints(tree: Tree, objects: dict[str, str], allowed: dict[str, set[str]]) -> typing.Iterator[str]:
+    def folder_of(path: str) -> str:
+        """A file in no part's folder counts as the centre's, or else parts could call each other through it."""
+        return path.split("/")[0] if "/" in path else tree.centre
+
+    for part in sorted(({folder_of(path) for path in objects} - {tree.centre}) ^ set(allowed)):
+        yield f"{part} must be both a folder of {tree.folder}/ and a row of the table of parts"
     try:
         graphlib.TopologicalSorter(allowed).prepare()
     except graphlib.CycleError as error:
-        yield f"the table of parts has a circle: {', '.join(error.args[1])}"
+        yield f"the table of the parts of {tree.folder}/ has a circle: {', '.join(error.args[1])}"
     unused = {(part, other) for part, others in allowed.items() for other in others}
     for use in uses_among(objects):
         mine, its = folder_of(use.user), folder_of(use.owner)
-        if its in (mine, KERNEL) or PART_TABLE.fullmatch(use.symbol):
+        where = f"{tree.folder}/{use.user}"
+        if use.owner == tree.gatherer and mine != tree.centre:
+            yield f"{where}: uses {use.symbol}, which would let it call every part"
+        if its in (mine, tree.centre) or use.user == tree.gatherer or PART_TABLE.fullmatch(use.symbol):
             continue
         unused.discard((mine, its))
-        if mine == KERNEL:
-            yield f"src/node/{use.user}: the kernel must not use {use.symbol}, which belongs to the part {its}"
+        if mine == tree.centre:
+            yield f"{where}: the {tree.centre} must not use {use.symbol}, which belongs to the part {its}"
         elif its not in allowed.get(mine, ()):
-            yield f"src/node/{use.user}: uses {use.symbol}, but the table of parts does not let {mine} call {its}"
+            yield f"{where}: uses {use.symbol}, but the table of parts does not let {mine} call {its}"
     for part, other in sorted(unused):
-        yield f"the table of parts lets {part} call {other}, which it does not"
-
-
-def front_uses(objects: dict[str, str]) -> list[Use]:
-    """Without the calls through the list of parts."""
-    return [use for use in uses_among(objects) if not use.symbol.endswith("_front_part")]
-
-
-def front_complaints(objects: dict[str, str]) -> typing.Iterator[str]:
-    for use in front_uses(objects):
-        its = folder_of(use.owner)
-        if folder_of(use.user) == "core" and use.user != FRONT_COMMAND_TABLE and its not in {"core", *FRONT_CORE_CALLS}:
-            yield f"src/front/resp/{use.user}: uses {use.symbol}, but must reach {its} through struct front_part"
+        yield f"the table of the parts of {tree.folder}/ lets {part} call {other}, which it does not"
 
 
 def print_front_circle() -> None:
-    objects = objects_of("front", "src/front/resp")
-    circle = largest_circle(front_uses(objects))
+    objects = objects_of("front", FRONT.folder)
+    circle = largest_circle([use for use in uses_among(objects) if not PART_TABLE.fullmatch(use.symbol)])
     print(*circle, sep="\n")
     print(f"{len(circle)} of the RESP front's {len(objects)} objects, leaving out the calls through its list of parts")
 
@@ -103,13 +98,14 @@ def self_test() -> None:
     with tempfile.TemporaryDirectory() as first, tempfile.TemporaryDirectory() as second:
         objects = compiled(first, good)
         for more, allowed, words in cases:
-            found = list(node_complaints({**objects, **compiled(second, more)}, allowed))
+            found = list(complaints(NODE, {**objects, **compiled(second, more)}, allowed))
             assert [words in line for line in found] == [True] if words else not found, (more, allowed, found)
         assert largest_circle(uses_among({**objects, **compiled(second, {"c.c": back})})) == sorted(good)
         front = {"sync/a.c": "int sync_front_part; void a(void) {}", "tx/b.c": "void b(void) {}",
                  "core/k.c": "extern int sync_front_part; void k(void) { sync_front_part++; b(); }",
-                 FRONT_COMMAND_TABLE: "void t(void) { a(); }", "core/c.c": back}
-        assert [line.split(":")[0] for line in front_complaints(compiled(first, front))] == ["src/front/resp/core/c.c"]
+                 FRONT.gatherer: "void t(void) { a(); }", "tx/c.c": "void t(void); void c(void) { t(); a(); }"}
+        found = list(complaints(FRONT, compiled(first, front), {"sync": set(), "tx": {"sync"}}))
+        assert len(found) == 2 and "the core must not use b" in found[0] and "call every part" in found[1], found
     print(f"symbols_layout_test: self-test: {len(cases)} bad trees were noticed")
 
 
@@ -118,8 +114,8 @@ def main() -> None:
         self_test()
     elif "--circle" in sys.argv[1:]:
         print_front_circle()
-    elif found := [*node_complaints(objects_of("node", "src/node"), part_uses(SOURCE)),
-                   *front_complaints(objects_of("front", "src/front/resp"))]:
+    elif found := [*complaints(NODE, objects_of("node", NODE.folder), part_uses(SOURCE)),
+                   *complaints(FRONT, objects_of("front", FRONT.folder), part_uses(SOURCE, "The RESP front"))]:
         print(*found, sep="\n")
         sys.exit(f"symbols_layout_test: {len(found)} broken rules")
 
