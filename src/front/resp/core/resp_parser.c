@@ -14,6 +14,7 @@
 #include <stdio.h>
 
 #include "base/array.h"
+#include "base/hex.h"
 #include "base/number.h"
 
 enum { REST_KEPT_MAX = 16384, LARGE_COMMAND_BYTES = 1 << 20 };
@@ -276,20 +277,12 @@ static bool is_space(uint8_t c)
     return c == ' ' || (c >= '\t' && c <= '\r') || c == '\0';
 }
 
-static int hex_digit(uint8_t c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    uint8_t lower = c | 0x20;
-    return lower >= 'a' && lower <= 'f' ? lower - 'a' + 10 : -1;
-}
-
 /* The byte that an escape in double quotes stands for; `*line` stands behind the backslash and moves behind it all. */
 static uint8_t unescape(struct span *line)
 {
     uint8_t c = *line->data;
-    if (c == 'x' && line->size >= 3 && hex_digit(line->data[1]) >= 0 && hex_digit(line->data[2]) >= 0) {
-        uint8_t value = (uint8_t)(hex_digit(line->data[1]) * 16 + hex_digit(line->data[2]));
+    if (c == 'x' && line->size >= 3 && hex_byte(line->data + 1) >= 0) {
+        uint8_t value = (uint8_t)hex_byte(line->data + 1);
         line->data += 3;
         line->size -= 3;
         return value;

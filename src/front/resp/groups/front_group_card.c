@@ -1,4 +1,5 @@
 /* What clients get of the directory of groups: names, cards, enrolled clients. */
+#include "base/hex.h"
 #include "front/resp/core/front_directory.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/groups/groups_state.h"
@@ -149,15 +150,11 @@ static void put_list(const struct directory *directory, struct kv *topics, struc
 
 static void put_clients(const struct directory *directory, struct buffer *reply)
 {
-    static const char digits[] = "0123456789abcdef";
     (void)reply_array(reply, directory->client_count);
     for (uint32_t i = 0; i < directory->client_count; i++) {
         const struct directory_client *client = &directory->clients[i];
         char text[2 * DIRECTORY_KEY_SIZE];
-        for (size_t at = 0; at < DIRECTORY_KEY_SIZE; at++) {
-            text[2 * at] = digits[client->key[at] >> 4];
-            text[2 * at + 1] = digits[client->key[at] & 15];
-        }
+        hex_write(text, span_of(client->key, DIRECTORY_KEY_SIZE));
         (void)reply_array(reply, 2);
         (void)reply_integer(reply, client->node);
         (void)reply_bulk(reply, span_of(text, directory_client_has_key(client) ? sizeof text : 0));

@@ -2,6 +2,7 @@
 #include <ctype.h>
 #include <stdio.h>
 
+#include "base/hex.h"
 #include "base/time.h"
 #include "front/resp/core/front_errand.h"
 #include "front/resp/core/front_directory.h"
@@ -37,7 +38,7 @@ static void line_begin(struct front *front, unsigned db, const char *who)
 /* In quotes, with the escapes of C. */
 static void line_add(struct front *front, struct span word)
 {
-    static const char special[] = "\\\"\n\r\t\a\b", letters[] = "\\\"nrtab", digits[] = "0123456789abcdef";
+    static const char special[] = "\\\"\n\r\t\a\b", letters[] = "\\\"nrtab";
     struct buffer *line = &front->listening.push;
     (void)buffer_append(line, " \"", 2);
     for (size_t i = 0; i < word.size; i++) {
@@ -46,7 +47,7 @@ static void line_add(struct front *front, struct span word)
         if (found != NULL)
             (void)buffer_append(line, (char[]){'\\', letters[found - special]}, 2);
         else if (byte < ' ' || byte > '~')
-            (void)buffer_append(line, (char[]){'\\', 'x', digits[byte >> 4], digits[byte & 15]}, 4);
+            (void)buffer_append(line, (char[]){'\\', 'x', hex_digit(byte >> 4), hex_digit(byte)}, 4);
         else
             (void)buffer_append(line, &byte, 1);
     }

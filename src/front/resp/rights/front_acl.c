@@ -1,4 +1,5 @@
 /* The subcommands of ACL that only tell (rights/rights.h has the others). */
+#include "base/hex.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/core/front_wrapper.h"
@@ -182,7 +183,7 @@ void front_acl_genpass(struct front_call *call, struct buffer *reply)
         (void)reply_error(reply, "ERR this node has no source of secret random numbers");
     } else {
         for (size_t i = 0; i < sizeof digits; i++)
-            digits[i] = (uint8_t) "0123456789abcdef"[digits[i] & 15];
+            digits[i] = (uint8_t)hex_digit(digits[i]);
         (void)reply_bulk(reply, span_of(digits, (size_t)(bits + 3) / 4));
     }
 }

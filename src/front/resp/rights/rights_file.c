@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "base/array.h"
+#include "base/utf8.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/rights/front_users.h"
@@ -220,9 +221,8 @@ static bool line_read(struct front *front, struct span line, const char *spaces,
 
 static bool lines_read(struct front *front, struct span text, struct buffer *list, struct text *why)
 {
-    static const char spaces[] = " \t\r", byte_order_mark[] = "\xef\xbb\xbf";
-    if (text.size >= 3 && memcmp(text.data, byte_order_mark, 3) == 0)
-        text = span_from(text, 3);
+    static const char spaces[] = " \t\r";
+    text = span_from(text, utf8_mark_size(text));
     if (text.size > 0 && memchr(text.data, 0, text.size) != NULL)
         return fail(why, ": it has zero bytes; save it as UTF-8");
     size_t begin = why->length;

@@ -15,6 +15,7 @@
  * If a watched key belongs to a still older group, the home takes its keys in its turn and decides in one more step.
  * With shards the home is the shard of the first key, since that has the record wherever that key has moved. */
 #include "base/array.h"
+#include "base/sorted.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/tx/tx_loans.h"
 #include "service/directory/directory_keys.h"
@@ -320,14 +321,9 @@ static void add(struct coordinator *coordinator, uint32_t party, uint32_t flags)
 static uint32_t descending(const struct coordinator *coordinator, uint32_t places[FRONT_GROUPS_MAX])
 {
     uint32_t count = 0;
-    for (uint32_t i = 0; i < coordinator->party_count; i++) {
-        if (!coordinator->parties[i].involved)
-            continue;
-        uint32_t at = count++;
-        for (; at > 0 && coordinator->parties[places[at - 1]].group < coordinator->parties[i].group; at--)
-            places[at] = places[at - 1];
-        places[at] = i;
-    }
+    for (uint32_t i = 0; i < coordinator->party_count; i++)
+        if (coordinator->parties[i].involved)
+            sorted_insert(places, count++, i, coordinator->parties[listed].group < coordinator->parties[added].group);
     return count;
 }
 
