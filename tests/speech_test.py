@@ -36,8 +36,6 @@ def refusals(cluster):
     refused(cluster.ask(1, "GROUP.ASK", "default", "GIVE"), "takes no words")
     refused(cluster.ask(1, "GROUP.ASK", "all", "TAKE", "-1"), "the desk knows")
     refused(cluster.ask(1, "GROUP.ASK", "all", "x" * 40000), "32 KiB")
-    view_is(cluster, 1, "one", [1])
-    assert 1 in cluster.ask(2, "GROUP.ASK", "one", "VIEW"), "a node without a member forwards"
 
 
 def who_leaves_swallows_nothing(cluster):

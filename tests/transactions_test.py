@@ -165,9 +165,9 @@ def whole_databases_wait(one, two, _):
     assert one("TX.BEGIN", "SET b:flushed 1") == ["OK", "OK"]
     refused(two("GROUP.DROP b"), "open or in doubt")
     two.send("FLUSHALL")
-    until("a is empty", lambda: Client(one.socket.getpeername()[1])("EXISTS a:x") == 0)
     assert one("TX.COMMIT") == "OK"
     assert two.hear() == "OK"
+    assert one("EXISTS a:x b:flushed") == 0
     assert one.multi("SET a:1 1", "SET b:1 1") == ["OK", "OK"]
     assert one("DBSIZE") == 2
 

@@ -55,6 +55,12 @@ void node_set_door(struct node *node, const struct node_door *door)
     node->door = *door;
 }
 
+struct node_levels node_levels(const struct node *node)
+{
+    (void)node;
+    return (struct node_levels){.agreed = LEVEL_NEWEST, .spoken = LEVEL_NEWEST};
+}
+
 bool node_hosts(const struct node *node, uint32_t group)
 {
     return group == 0 || !node->dropped;

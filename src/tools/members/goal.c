@@ -179,7 +179,7 @@ static enum asked step(struct census *census, const struct goal *goal, bool chec
     if (asked == ASKED_AGAIN && group->number != 0 && !group->shard && are_all_down(census, &group->members))
         snprintf(census->why, sizeof census->why,
                  "none of its members answers, and only they have its data; start them, or, if they are lost, "
-                 "GROUP.DROP it first");
+                 "drop it first with GROUP.DROP and FORCE");
     return asked;
 }
 

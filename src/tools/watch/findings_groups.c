@@ -131,7 +131,7 @@ static void remedy_drop(struct advice advice, const json_t *groups, const char *
     for (size_t i = 0; i < json_array_size(doomed) && i < DROPS_MAX; i++) {
         const json_t *group = json_array_get(doomed, i);
         step_redis(advice, first_member(nodes, group),
-                   phrase_of("GROUP.DROP %s", shell_word(figure_text(group, .name)).text).text);
+                   phrase_of("GROUP.DROP %s FORCE", shell_word(figure_text(group, .name)).text).text);
     }
     json_decref(doomed);
 }

@@ -114,7 +114,7 @@ static void a_group_that_can_come_back_is_not_dropped(void **state)
     add_group(nodes, 2, "[1,4,5]");
     take_down(nodes, 4);
     tell(nodes, 5, "{\"disk\": {\"full\": true}}");
-    assert_true(advises(nodes, "GROUP.DROP g1"));
+    assert_true(advises(nodes, "GROUP.DROP g1 FORCE"));
     assert_false(advises(nodes, "GROUP.DROP g2"));
     json_decref(nodes);
 }

@@ -503,7 +503,8 @@ static enum front_outcome ask_to_close(struct front_call *call, front_control *t
 
 /* A retry under ONCE finds its record by the owners of its keys, and those change when a group goes. The transaction
  * would then execute again in the groups that stay. So all groups are searched for such records, once the closed group
- * can be in no new ones. A group that does not answer counts as having none, since it may be lost for good. */
+ * can be in no new ones. They are searched before it closes too, so that a drop that is refused does not keep the group
+ * from transactions. A group that does not answer counts as having none, since it may be lost for good. */
 
 static bool encode_search(const struct errand *errand, struct span position, struct buffer *out)
 {
@@ -513,7 +514,8 @@ static bool encode_search(const struct errand *errand, struct span position, str
     return access_compose(out, OP_ONCE_KNOWS, (struct span[]){span_of(group, sizeof group), position}, 2);
 }
 
-static enum front_outcome tokens_searched(struct front_call *call)
+/* `again` hears the next page. `closed` goes on when there is no such record, and the group has been asked to close. */
+static enum front_outcome hear_of_tokens(struct front_call *call, front_control *again, front_control *closed)
 {
     struct errand *errand = call->connection->errand;
     bool goes_on = false;
@@ -529,27 +531,43 @@ static enum front_outcome tokens_searched(struct front_call *call)
             return front_group_error(call, no_memory);
     }
     if (goes_on)
-        return errand_ask(call, true, tokens_searched);
+        return errand_ask(call, true, again);
     while (errand->count > 1)
         errand_remove_part(errand, errand->count - 1);
     errand->parts[0].settled = false;
     buffer_clear(&errand->parts[0].command);
-    return ask_to_close(call, drop_closed); /* the search may have outlasted the closing */
+    return ask_to_close(call, closed);
 }
 
-static enum front_outcome search_tokens(struct front_call *call)
+static enum front_outcome search_tokens(struct front_call *call, front_control *then)
 {
     static const uint8_t beginning[8];
     bool whole = add_partners(call->connection);
     struct errand *errand = call->connection->errand;
     if (!whole || !encode_search(errand, span_of(beginning, sizeof beginning), &errand->command))
         return front_group_error(call, no_memory);
-    return errand_ask(call, true, tokens_searched);
+    return errand_ask(call, true, then);
+}
+
+/* The search may have outlasted the closing, so the group is closed once more. */
+static enum front_outcome searched_while_closed(struct front_call *call)
+{
+    return hear_of_tokens(call, searched_while_closed, drop_closed);
+}
+
+static enum front_outcome search_while_closed(struct front_call *call)
+{
+    return search_tokens(call, searched_while_closed);
 }
 
 static enum front_outcome closed_for_search(struct front_call *call)
 {
-    return hear_of_closing(call, search_tokens);
+    return hear_of_closing(call, search_while_closed);
+}
+
+static enum front_outcome searched_while_open(struct front_call *call)
+{
+    return hear_of_tokens(call, searched_while_open, closed_for_search);
 }
 
 static bool may_be_asked(const struct front *front, uint32_t group)
@@ -577,5 +595,5 @@ enum front_outcome tx_before_drop(struct front_call *call, uint32_t group, front
     errand->gives_up = true; /* a group that is lost for good must be able to go */
     if (!asks) /* a node that is no member cannot tell whether the group is lost */
         return check_here(call, group, true, is_forced(call) ? ask_partners : refuse_unclosed);
-    return ask_to_close(call, must_close && !is_forced(call) ? closed_for_search : drop_closed);
+    return must_close && !is_forced(call) ? search_tokens(call, searched_while_open) : ask_to_close(call, drop_closed);
 }

@@ -163,6 +163,11 @@ void drive_count_work(struct coordinator *coordinator, struct span rest)
 
 /* ---- going on ---- */
 
+static bool has_run_long(const struct front *front, const struct drive *drive)
+{
+    return drive->script != NULL && front->now_ns - drive->began_ns > node_request_timeout_ns(front->node);
+}
+
 bool drive_kill_long_scripts(struct front *front)
 {
     bool found = false;
@@ -170,8 +175,7 @@ bool drive_kill_long_scripts(struct front *front)
         const struct connection *connection = front->places[place].connection;
         struct drive *drive = connection != NULL && connection->coordinator != NULL ? &connection->coordinator->drive
                                                                                     : NULL;
-        if (drive != NULL && drive->script != NULL &&
-            front->now_ns - drive->began_ns > node_request_timeout_ns(front->node))
+        if (drive != NULL && has_run_long(front, drive))
             drive->is_killed = found = true;
     }
     return found;
@@ -230,7 +234,9 @@ static const char *hear(struct coordinator *coordinator, struct command script, 
     enum driven_end end;
     if (answer.size == 0 || resp_value_size(answer) != answer.size)
         return no_memory;
-    if (coordinator->drive.is_killed)
+    /* A long script may hold every group, so it does not go on for a client that has left. */
+    if (coordinator->drive.is_killed ||
+        (coordinator->connection->gone && has_run_long(coordinator->front, &coordinator->drive)))
         return "ERR Script killed by user with SCRIPT KILL; it has changed nothing";
     if (coordinator->drive.script != NULL) {
         end = driven_script_resume(coordinator->drive.script, answer, coordinator->drive.steps);
