@@ -339,6 +339,7 @@ class Moving(WithCluster):
         process = self.follow("--replace", url=theirs.url)
         theirs.client("FUNCTION DELETE moved")
         theirs.client("FUNCTION LOAD", LIBRARY.replace("2 *", "3 *"))
+        theirs.client.lines(["FLUSHALL", "SET order:0 z", "SWAPDB 0 1", "SET user:2 z"])
         theirs.client.lines(["SET order:1 y EX 10000", "RPUSH order:list a b", "SET user:1 y EX 10000",
                              "RENAME user:2 order:moved", "SUNIONSTORE order:none user:none"])
         self.ends(process, given=b"\n")

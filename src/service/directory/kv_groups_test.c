@@ -13,6 +13,7 @@
 #include "contract/reply.h"
 #include "service/commands.h"
 #include "service/kv/kv.h"
+#include "service/kv/shard/kv_shard_state.h"
 
 struct fixture {
     struct group_spec spec;
@@ -99,10 +100,16 @@ static const char *create(struct fixture *f, const char *name, const char *prefi
 
 #define HAS(text, part) assert_non_null(strstr(text, part))
 
+/* How a key of another group is refused. Logs of the older level are still executed. */
+static const char *refusal(const struct fixture *f)
+{
+    return f->level < LEVEL_ONE_KEYSPACE ? "-TRYAGAIN" : SHARD_REFUSAL;
+}
+
 static void test_keys_change_hands(void **state)
 {
-    (void)state;
     struct fixture *f = begin(&kv_groups_service);
+    f->level = *(const uint32_t *)*state;
     assert_string_equal(run(f, OP_SET, "p:1", "x", NULL), "+OK\r\n");
     HAS(create(f, "g", "p:", 3), "-ERR the group default holds keys");
     assert_string_equal(run(f, OP_DEL, "p:1", NULL, NULL), ":1\r\n");
@@ -112,10 +119,10 @@ static void test_keys_change_hands(void **state)
     assert_int_equal(kv_groups_directory(f->service, f->self)->version, 1);
     assert_int_equal(kv_groups_directory(f->service, f->self)->groups[0].created, f->index - 2);
     /* Nothing of the group's keys is executed here, in whatever form it comes. */
-    HAS(run(f, OP_SET, "p:1", "x", NULL), "-TRYAGAIN");
-    HAS(run(f, OP_GET, "p:1", NULL, NULL), "-TRYAGAIN");
-    HAS(run(f, OP_DEL, "a", "p:2", NULL), "-TRYAGAIN");
-    HAS(run(f, OP_WATCH, "a", "p:2", NULL), "-TRYAGAIN");
+    HAS(run(f, OP_SET, "p:1", "x", NULL), refusal(f));
+    HAS(run(f, OP_GET, "p:1", NULL, NULL), refusal(f));
+    HAS(run(f, OP_DEL, "a", "p:2", NULL), refusal(f));
+    HAS(run(f, OP_WATCH, "a", "p:2", NULL), refusal(f));
     assert_string_equal(run(f, OP_SET, "p", "p:x", NULL), "+OK\r\n"); /* a value is no key */
     assert_string_equal(run(f, OP_DBSIZE, NULL, NULL, NULL), ":1\r\n");
     assert_string_equal(run(f, OP_GROUP_DROP, "g", NULL, NULL), "+OK\r\n");
@@ -129,6 +136,7 @@ static void test_prefixes_inside_one_another(void **state)
 {
     (void)state;
     struct fixture *f = begin(&kv_groups_service);
+    f->level = LEVEL_ONE_KEYSPACE - 1;
     assert_string_equal(create(f, "inner", "p:q:", 3), "+OK\r\n");
     assert_string_equal(run(f, OP_SET, "p:1", "x", NULL), "+OK\r\n");
     HAS(create(f, "outer", "p:", 3), "-ERR the group default holds keys");
@@ -141,6 +149,8 @@ static void test_prefixes_inside_one_another(void **state)
     HAS(run(f, OP_SET, "p:q:1", "x", NULL), "group 'outer'");
     assert_string_equal(create(f, "inside", "p:q:", 3), "+OK\r\n");
     HAS(run(f, OP_SET, "p:q:1", "x", NULL), "group 'inside'");
+    f->level = LEVEL_ONE_KEYSPACE; /* the outer group must yield the prefix first */
+    HAS(create(f, "deeper", "p:q:r:", 3), KV_GROUPS_CHANGED);
     end(f);
 }
 
@@ -249,11 +259,11 @@ static const char *transaction(struct fixture *f, const char *watched, const cha
 
 static void test_transactions(void **state)
 {
-    (void)state;
     struct fixture *f = begin(&kv_groups_service);
+    f->level = *(const uint32_t *)*state;
     assert_string_equal(create(f, "g", "p:", 3), "+OK\r\n");
-    HAS(transaction(f, NULL, "p:1"), "-TRYAGAIN");
-    HAS(transaction(f, "p:2", "a"), "-TRYAGAIN");
+    HAS(transaction(f, NULL, "p:1"), refusal(f));
+    HAS(transaction(f, "p:2", "a"), refusal(f));
     HAS(transaction(f, "b", "a"), "*1\r\n+OK");
     assert_string_equal(run(f, OP_DBSIZE, NULL, NULL, NULL), ":1\r\n");
     end(f);
@@ -273,18 +283,18 @@ static const char *wrapped(struct fixture *f, uint16_t op, const char *first)
 
 static void test_wrapped_commands(void **state)
 {
-    (void)state;
     struct fixture *f = begin(&kv_groups_service);
+    f->level = *(const uint32_t *)*state;
     assert_string_equal(create(f, "g", "p:", 3), "+OK\r\n");
-    HAS(run(f, OP_INCR, "p:1", NULL, NULL), "-TRYAGAIN");
-    HAS(wrapped(f, OP_GUARD, "lock"), "-TRYAGAIN");
-    HAS(wrapped(f, OP_ONCE, "t"), "-TRYAGAIN");
-    HAS(transaction(f, NULL, "p:1"), "-TRYAGAIN");
-    HAS(wrapped(f, OP_ONCE, "t"), "-TRYAGAIN");
+    HAS(run(f, OP_INCR, "p:1", NULL, NULL), refusal(f));
+    HAS(wrapped(f, OP_GUARD, "lock"), refusal(f));
+    HAS(wrapped(f, OP_ONCE, "t"), refusal(f));
+    HAS(transaction(f, NULL, "p:1"), refusal(f));
+    HAS(wrapped(f, OP_ONCE, "t"), refusal(f));
     HAS(run(f, OP_INCR, "a", NULL, NULL), ":1");
     HAS(wrapped(f, OP_ONCE, "p:token"), ":2");
     HAS(run(f, OP_INCR, "a", NULL, NULL), ":3");
-    HAS(wrapped(f, OP_GUARD, "p:lock"), "-TRYAGAIN");
+    HAS(wrapped(f, OP_GUARD, "p:lock"), refusal(f));
     end(f);
 }
 
@@ -405,10 +415,15 @@ static void test_settings_need_their_level(void **state)
 
 int main(void)
 {
+    static uint32_t older = LEVEL_ONE_KEYSPACE - 1, newest = LEVEL_NEWEST;
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_settings_need_their_level),
-        cmocka_unit_test(test_keys_change_hands),    cmocka_unit_test(test_transactions),
-        cmocka_unit_test(test_wrapped_commands),
+        cmocka_unit_test_prestate(test_keys_change_hands, &older),
+        cmocka_unit_test_prestate(test_keys_change_hands, &newest),
+        cmocka_unit_test_prestate(test_transactions, &older),
+        cmocka_unit_test_prestate(test_transactions, &newest),
+        cmocka_unit_test_prestate(test_wrapped_commands, &older),
+        cmocka_unit_test_prestate(test_wrapped_commands, &newest),
         cmocka_unit_test(test_prefixes_inside_one_another),
         cmocka_unit_test(test_clients_are_enrolled),
         cmocka_unit_test(test_the_limit_rises_with_the_level),

@@ -38,11 +38,10 @@ static int64_t ask_limit(struct remote *remote, const char *name)
 
 void batch_open(struct batch *batch, struct remote *remote)
 {
-    bool has_prefixes = remote_has_prefixes(remote);
-    if (has_prefixes && remote_misses_groups(remote))
+    if (remote_has_prefixes(remote) && remote_misses_groups(remote))
         moving_fail(
             "the cluster has groups with prefixes, and an import must see their keys; run CONFIG SET database-scope all-groups at each node");
-    *batch = (struct batch){.remote = remote, .has_prefixes = has_prefixes, .number = watch_mark(remote)};
+    *batch = (struct batch){.remote = remote, .number = watch_mark(remote)};
     batch->word_size_max = ask_limit(remote, "proto-max-bulk-len");
     batch->request_size_max = ask_limit(remote, "client-query-buffer-limit");
     batch->piece_size = batch->word_size_max / 2 < BATCH_BYTES ? (size_t)(batch->word_size_max + 1) / 2 : BATCH_BYTES;

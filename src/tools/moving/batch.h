@@ -13,7 +13,6 @@ struct batch {
     struct remote *remote;
     struct requests writes; /* of the next transaction; batch_select comes first */
     bool indivisible;       /* batch_divide does nothing */
-    bool has_prefixes;      /* the cluster has such groups, so no transaction can hold FUNCTION or SCRIPT */
     size_t piece_size;      /* that a command should not exceed by much */
     int64_t number;         /* in the mark; 0: there is none */
 

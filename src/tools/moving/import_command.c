@@ -259,31 +259,10 @@ static bool may_fail(const struct shard *shard, const struct request_words *word
     return request_says(words, 0, "XIDMPRECORD") || (skipped && IS_ONE_OF(words, "RENAME", "RENAMENX"));
 }
 
-/* For FUNCTION and SCRIPT. If the answer is lost, the command is sent again, and a second DELETE then fails. */
-static void repeat_outside_transaction(struct batch *batch, const struct request_words *words)
-{
-    struct remote *remote = batch->remote;
-    struct resp_value answers;
-    batch_commit(batch);
-    for (uint64_t since_ns = 0;; remote_pause(remote, &since_ns)) {
-        if (!repeat_library(&remote->requests, words))
-            requests_repeat(&remote->requests, words);
-        if (remote_try(remote, &answers))
-            break;
-    }
-    if (resp_value_is_error(answer_at(&answers, 0)) && !request_says(words, 1, "DELETE"))
-        moving_fail("the cluster refuses a change of its functions or scripts: %s", answer_at(&answers, 0)->text);
-    resp_value_free(&answers);
-}
-
 static void repeat_write(struct shard *shard, struct request_words *words)
 {
     struct import *import = shard->import;
     struct batch *batch = &import->batch;
-    if (batch->has_prefixes && IS_ONE_OF(words, "FUNCTION", "SCRIPT")) {
-        repeat_outside_transaction(batch, words);
-        return;
-    }
     struct rewriting rewriting;
     rewrite_command(words, &rewriting);
     import->keys_held |= rewriting.key_held;

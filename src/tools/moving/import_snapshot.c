@@ -34,12 +34,6 @@ void import_begin_writing(struct import *import)
 static void copy_library(struct shard *shard, struct span code)
 {
     struct batch *batch = &shard->import->batch;
-    if (batch->has_prefixes) {
-        requests_add(&batch->remote->requests, "FUNCTION LOAD REPLACE %b", code);
-        struct resp_value answers = remote_ask(batch->remote);
-        resp_value_free(&answers);
-        return;
-    }
     batch_select(batch, 0);
     requests_add(&batch->writes, shard->alone ? "FUNCTION LOAD %b" : "FUNCTION LOAD REPLACE %b", code);
     batch_commit(batch); /* each shard compiles it, and many at once would outlast a transaction */

@@ -5,6 +5,7 @@
 
 #include "contract/reply_read.h"
 #include "service/directory/directory.h"
+#include "service/kv/kv.h"
 #include "service/kv/transfer/transfer_rules.h"
 
 /* The call of `from` is executed at `to`; its answer stays there. */
@@ -318,7 +319,7 @@ static void test_a_script_with_a_key_of_a_new_group_does_nothing(void **state)
     static struct directory_prefix prefix = {.head = UINT64_C(0x623a) << 48};
     static const struct directory directory = {.count = 1, .groups = &group, .prefix_count = 1, .prefixes = &prefix};
     (void)state;
-    home.test->kv->directory = &directory;
+    kv_follow_directory(home.test->kv, &directory);
     expect_error(run_step(&home, (struct step){.id = 1, .flags = TX_FIRST | TX_HOST},
                           "EVAL redis.call('INCR',KEYS[1])redis.call('INCR',KEYS[2]) 2 k b:k"),
                  "-TRYAGAIN");
