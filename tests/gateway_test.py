@@ -538,6 +538,16 @@ def a_group_in_a_transaction_is_not_dropped(port):
     until("the idle group is dropped", lambda: "no group" in str(ask(port, "GROUP.DROP", "g")))
 
 
+def the_rules_of_the_newest_level_hold(port):
+    """Only the members' answers tell a gateway the level."""
+    with contextlib.closing(Client(port)) as client:
+        assert client("MULTI", "DEL h:1", "DEL g:1", "ONCE t EXEC")[-1] == [0, 0]
+        assert "token of ONCE" in str(ask(port + 1, "GROUP.CREATE", "h", "PROTOCOL", "raft", "PREFIX", "h:"))
+        assert client("ONCE.ACK h:1 t", "ONCE.ACK g:1 t") == [1, 1]
+        assert client("CLIENT SETINFO LIB-NAME test", "TX.BEGIN") == ["OK", "OK"]
+        assert "ABORTED" in str(client("SET g:unmarked 1"))
+
+
 def nothing_waits_through_an_outage(cluster, port):
     cluster.signal(signal.SIGINT)
     cluster.process.wait(30)
@@ -562,6 +572,7 @@ def transactions_span_shards_and_a_group_with_a_prefix(root):
         assert ask(port + 1, "DBSIZE") == 0
         services_are_named_as_at_a_node(port)
         nothing_waits_over_several_shards(port)
+        the_rules_of_the_newest_level_hold(port)
         a_group_in_a_transaction_is_not_dropped(port)
         nothing_waits_through_an_outage(cluster, port)
     finally:

@@ -55,6 +55,12 @@ void node_set_door(struct node *node, const struct node_door *door)
     node->door = *door;
 }
 
+uint32_t node_level_heard(const struct node *node)
+{
+    (void)node;
+    return 0;
+}
+
 struct node_levels node_levels(const struct node *node)
 {
     (void)node;

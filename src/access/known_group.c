@@ -3,6 +3,7 @@
 
 #include "access/access.h"
 #include "node/capabilities.h"
+#include "node/node_shards.h"
 
 /* There are as many places as a node can host groups, so this frees one; if not, the last will be learnt again. */
 static void forget_unhosted(struct access *access)
@@ -49,8 +50,11 @@ bool known_group_has_level(struct access *access, uint32_t group, uint32_t level
 {
     struct known_group *entry = known_group_of(access, group);
     struct node_group_status status;
-    if (entry->level < level && node_can(access->node)->see_levels && node_group_status(access->node, group, &status) &&
-        status.level > entry->level)
+    if (entry->level >= level)
+        return true;
+    if (!node_can(access->node)->see_levels)
+        return group == 0 && node_level_heard(access->node) >= level;
+    if (node_group_status(access->node, group, &status) && status.level > entry->level)
         entry->level = (uint16_t)status.level;
     return entry->level >= level;
 }

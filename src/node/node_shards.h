@@ -55,5 +55,7 @@ static inline void node_follow_refusal(struct node *node, struct span refusal)
 
 /* A front has seen a newer directory than the node's. A gateway then asks for it soon. A door may call this. */
 void node_directory_is_outdated(struct node *node);
+/* At a gateway, the level that `default` has told it. 0: none, which it is below LEVEL_ONE_KEYSPACE. */
+uint32_t node_level_heard(const struct node *node);
 
 #endif

@@ -268,6 +268,12 @@ uint32_t node_birth_level(const struct node *node)
     return LEVEL_NEWEST;
 }
 
+uint32_t node_level_heard(const struct node *node)
+{
+    (void)node;
+    return 0;
+}
+
 struct node_levels node_levels(const struct node *node)
 {
     return (struct node_levels){.agreed = node->level, .spoken = LEVEL_NEWEST};

@@ -63,6 +63,7 @@ struct learning {
     int64_t heard_ns;        /* when the question was asked that `heard` answers; */
     int64_t known_ns;        /* the same for the node's directory */
     int64_t stale_ns;        /* when that was found to be too old; 0: it is not */
+    uint32_t level;          /* of `default`; 0: it has not told */
     uint64_t roster_changes; /* as of the last turn */
     struct directory heard;
 };

@@ -5,6 +5,8 @@
  * whose answers it can compare, it becomes a client, with the core and the tuning that it has for the first; requests
  * are routed as at a member. Nothing is noted on the disk: a client promises nothing, and asks again after a restart.
  *
+ * The answer also tells the level of `default`, so that its front uses what the members' fronts use.
+ *
  * It asks at the start, then every second, and at once when an answer says that the directory has changed (TRYAGAIN). A
  * group that it knows too late costs an answer TRYAGAIN from default, one that it knows too long an INDETERMINATE: what
  * the members say is never wrong, since they judge each command by their own directory.
@@ -14,6 +16,7 @@
 #include <string.h>
 
 #include "base/time.h"
+#include "base/number.h"
 #include "contract/reply_read.h"
 #include "node/gateway/gateway_internal.h"
 #include "node/node_members.h"
@@ -65,8 +68,8 @@ static void ask(struct node *node)
     learning->next_ns = node->now_ns + hurry_ns;
     if (!node_request_room(node, group, true)) return;
     struct buffer *out = node_request_begin(node, group, true);
-    size_t at = command_begin(out, OP_GROUP_DIRECTORY, 0, 0);
-    if (at == SIZE_MAX) {
+    size_t at = command_begin(out, OP_GROUP_DIRECTORY, 0, 1);
+    if (at == SIZE_MAX || !command_argument(out, span_string("LEVEL"))) {
         node_request_abandon(node, group, true);
         return;
     }
@@ -77,10 +80,27 @@ static void ask(struct node *node)
     learning->is_outdated = false;
 }
 
+/* From LEVEL_ONE_KEYSPACE on, the answer is an array of the level and the directory. Returns the directory. */
+static struct span take_level(struct learning *learning, struct span answer)
+{
+    struct span rest = resp_elements(answer);
+    int64_t level;
+    if (rest.size == 0)
+        return answer;
+    if (number_parse_i64(resp_content(resp_next(&rest)), &level) && level > learning->level && level <= UINT16_MAX)
+        learning->level = (uint32_t)level;
+    return rest;
+}
+
+uint32_t node_level_heard(const struct node *node)
+{
+    return node_learns_directory(node) ? learning_of(node)->level : 0;
+}
+
 void node_learn_answer(struct node *node, const struct answer *answer)
 {
     struct learning *learning = learning_of(node);
-    struct span bytes = resp_bulk(answer->bytes);
+    struct span bytes = resp_bulk(take_level(learning, answer->bytes));
     learning->asked = false;
     learning->next_ns = learning->is_outdated ? node->now_ns + hurry_ns : learning->asked_ns + interval_ns;
     if (answer->kind != ANSWER_VALUE || bytes.size == 0)

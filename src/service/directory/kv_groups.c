@@ -517,6 +517,9 @@ static void deliver_own(struct kv_groups *self, const struct delivery *delivery,
 {
     uint16_t op = delivery->command.op;
     if (op == OP_GROUP_LIST || op == OP_GROUP_DIRECTORY) {
+        /* With an argument, a gateway asks for the level too. Members of release 1.0 ignore that. */
+        if (op == OP_GROUP_DIRECTORY && delivery->command.argc > 0 && delivery->level >= LEVEL_ONE_KEYSPACE)
+            (void)(reply_array(reply, 2) && reply_integer(reply, delivery->level));
         (void)reply_bulk(reply, buffer_span(&self->bytes));
         return;
     }
