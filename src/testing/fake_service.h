@@ -221,6 +221,12 @@ static inline void fake_execute(struct node *node, const struct command *command
         node->last_flags = command->flags;
         fake_increment(node, key, reply);
         return;
+    case OP_TX_AWAIT: {
+        struct command awaited;
+        if (argument_next(&rest, &value) && command_open(value, &awaited))
+            fake_execute(node, &awaited, reply);
+        return;
+    }
     case OP_GROUP_DIRECTORY: {
         uint8_t bytes[DIRECTORY_BYTES_MAX];
         (void)reply_bulk(reply, span_of(bytes, directory_encode(&node->directory, bytes)));

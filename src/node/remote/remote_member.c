@@ -6,6 +6,8 @@
  * for it. */
 #include "base/array.h"
 #include "node/node_maxmemory.h"
+#include "node/node_members.h"
+#include "node/node_suspended.h"
 #include "node/remote/remote_internal.h"
 #include "node/remote/remote_rules.h"
 #include "node/succession/succession.h"
@@ -328,11 +330,19 @@ bool replica_serves_again(struct member *replica)
     return guests_of(replica)->has_served = true;
 }
 
+static bool has_suspended_only_member(const struct node *node, uint32_t group)
+{
+    struct roster roster;
+    return node_has_suspended(node, group) && node_roster(node, group, &roster) && roster.seat_count == 1;
+}
+
 bool node_reach_group(struct node *node, uint32_t group)
 {
     struct member *replica = node_member_of(node, group);
     if (replica != NULL && (!replica->role->is_fed || replica->stand_in != NULL || !is_being_filled(replica)))
         return true;
+    if (has_suspended_only_member(node, group))
+        return false;
     struct remote *remote = remote_find(node, group);
     if (remote != NULL) {
         remote->used_ns = node->now_ns;

@@ -124,8 +124,8 @@ static void test_keys_change_hands(void **state)
     HAS(run(f, OP_DEL, "a", "p:2", NULL), refusal(f));
     HAS(run(f, OP_WATCH, "a", "p:2", NULL), refusal(f));
     assert_string_equal(run(f, OP_SET, "p", "p:x", NULL), "+OK\r\n"); /* a value is no key */
-    assert_string_equal(run(f, OP_DBSIZE, NULL, NULL, NULL), ":1\r\n");
     assert_string_equal(run(f, OP_GROUP_DROP, "g", NULL, NULL), "+OK\r\n");
+    assert_string_equal(run(f, OP_DBSIZE, NULL, NULL, NULL), ":1\r\n");
     HAS(run(f, OP_GROUP_DROP, "g", NULL, NULL), "-ERR there is no group");
     assert_string_equal(run(f, OP_SET, "p:1", "x", NULL), "+OK\r\n");
     end(f);
@@ -265,6 +265,7 @@ static void test_transactions(void **state)
     HAS(transaction(f, NULL, "p:1"), refusal(f));
     HAS(transaction(f, "p:2", "a"), refusal(f));
     HAS(transaction(f, "b", "a"), "*1\r\n+OK");
+    assert_string_equal(run(f, OP_GROUP_DROP, "g", NULL, NULL), "+OK\r\n");
     assert_string_equal(run(f, OP_DBSIZE, NULL, NULL, NULL), ":1\r\n");
     end(f);
 }

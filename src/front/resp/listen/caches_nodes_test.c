@@ -37,19 +37,20 @@ static void a_group_is_created_at_other_nodes(void **state)
     ask(writer, "GROUP.CREATE a PROTOCOL raft K 0 MEMBERS 1 PREFIX a:", "+OK");
     pass(2000);
     ask(writer, "SET a:k new", "+OK");
-    hears(cache, ALL_INVALIDATED);
+    hears(cache, ALL_INVALIDATED "*");
 }
 
-static void a_new_group_hides_the_keys_of_another(void **state)
+static void a_new_group_takes_a_prefix_from_another(void **state)
 {
     (void)state;
     ask(writer, "GROUP.CREATE a PROTOCOL raft PREFIX a:", "+OK");
     pass(2000);
     struct connection *cache = connect_cache();
-    ask(cache, "SET a:b:k old;GET a:b:k", "+OK $3 old");
+    ask(cache, "GET a:b:k", "_");
     ask(writer, "GROUP.CREATE b PROTOCOL raft PREFIX a:b:", "+OK");
     pass(2000);
-    ask(cache, "GET a:b:k", ALL_INVALIDATED " _");
+    ask(writer, "SET a:b:k new", "+OK");
+    ask(cache, "GET a:b:k", ALL_INVALIDATED "* $3 new");
 }
 
 /* The journal does not reach back to what node 3 has heard. The write that node 3 sends again has been executed, so the
@@ -324,7 +325,7 @@ static void a_key_changes_its_group_while_it_is_read(void **state)
     assert_int_not_equal(leader, 3);
     (void)make_group(leader == 1 ? "2" : "1");
     struct connection *cache = connect_cache();
-    ask(cache, "SET a:b:k old", "+OK");
+    ask(cache, "EXISTS a:k", ":0");
     send_to(cache, "GET a:b:k");
     let_third_speak();
     write_without_third("GROUP.CREATE b PROTOCOL raft PREFIX a:b:");
@@ -333,7 +334,7 @@ static void a_key_changes_its_group_while_it_is_read(void **state)
     turn_at(3);
     hears(cache, ALL_INVALIDATED);
     pass(500);
-    hears(cache, "$3 old " ALL_INVALIDATED);
+    hears(cache, "_ " ALL_INVALIDATED);
 }
 
 /* Because of the monitor, the read causes a notice when it begins to wait. */
@@ -536,7 +537,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(the_first_shard_is_written_before_a_follower_hears_of_it),
         TEST(a_group_is_created_at_other_nodes),
-        TEST(a_new_group_hides_the_keys_of_another),
+        TEST(a_new_group_takes_a_prefix_from_another),
         TEST(a_gap_is_told_before_the_answers_of_a_new_line),
         TEST(tracking_begins_while_a_copy_is_leaving),
         TEST(tracking_begins_while_a_new_copy_catches_up),

@@ -91,8 +91,7 @@ static void a_group_with_a_prefix_speaks_before_a_node_hears_of_it(void **state)
     assert_false(connection_closing(subscriber));
 }
 
-/* Without shards its messages were only for the subscribers at its own nodes, so nothing is missing. */
-static void a_group_from_before_the_shards_is_heard_from_then_on(void **state)
+static void a_group_at_other_nodes_is_heard_before_and_after_the_first_split(void **state)
 {
     (void)state;
     struct connection *subscriber = subscribe();
@@ -103,7 +102,7 @@ static void a_group_from_before_the_shards_is_heard_from_then_on(void **state)
     pass(3000);
     publish_without_third("a:k", "two");
     pass(100);
-    hears(subscriber, MESSAGE("two"));
+    hears(subscriber, MESSAGE("one") " " MESSAGE("two"));
     assert_false(connection_closing(subscriber));
 }
 
@@ -484,7 +483,7 @@ int main(void)
         TEST(caches_and_monitors_do_not_cost_the_subscribers_anything),
         TEST(a_follower_hears_of_two_splits_at_once),
         TEST(a_group_with_a_prefix_speaks_before_a_node_hears_of_it),
-        TEST(a_group_from_before_the_shards_is_heard_from_then_on),
+        TEST(a_group_at_other_nodes_is_heard_before_and_after_the_first_split),
         TEST(a_subscriber_is_closed_if_the_first_messages_are_gone),
         TEST(a_later_subscriber_gets_no_older_message),
         TEST(a_new_shard_stops_keeping_messages_for_nobody),

@@ -228,8 +228,9 @@ static void a_suspended_member_can_leave_its_group_and_join_it_again(void **stat
     fill_two_groups();
     restart_third(4 * MIB);
     expect_suspended(A);
-    ask_slowly(1, "SET a:more v;MEMBER.PLAN a 1,2 K 0", "+OK +*");
+    ask_slowly(1, "MEMBER.PLAN a 1,2 K 0", "+*");
     pass(5000);
+    ask_slowly(1, "SET a:more v", "+OK");
     assert_true(roster_place(node_known_roster(node_at(1), A), 3) < 0);
     assert_null(node_suspended_at(node_at(3), 0));
     assert_null(node_kept_group(node_at(3), A));

@@ -1,13 +1,38 @@
 /* Routes whose ends are in a group with a prefix, at three whole nodes. */
 #include "front/resp/groups/groups_nodes_test.h"
+#include "contract/level.h"
 #include "front/resp/routes/route_runner.h"
 #include "front/resp/routes/routes_state.h"
+
+static void the_leader_of_default_runs_a_route_whose_groups_it_does_not_host(void **state)
+{
+    (void)state;
+    found();
+    struct connection *client = connect_to(1);
+    send_to(client, "GROUP.CREATE a PROTOCOL raft K 0 MEMBERS 2 PREFIX a:;"
+                    "GROUP.CREATE b PROTOCOL raft K 0 MEMBERS 3 PREFIX b:;"
+                    "ROUTE.SET r FROM QUEUE a:q TO STREAM b:s;QUEUE.PUT a:q one");
+    pass(4000);
+    hears(client, "+OK +OK +OK :1");
+    ask(client, "XLEN b:s", ":1");
+}
+
+/* At this level only its members can use a group. At all levels, so it is with a group for study. */
+static void found_without_forwarding(void)
+{
+    found();
+    let_peers_speak(LEVEL_ONE_KEYSPACE - 1);
+    for (uint32_t id = 1; id <= NODES; id++) {
+        node_member_of(node_at(id), 0)->sessions.level = LEVEL_ONE_KEYSPACE - 1;
+        node_at(id)->identity.level = node_at(id)->identity.birth_level = LEVEL_ONE_KEYSPACE - 1;
+    }
+}
 
 static void a_route_runs_although_the_leader_of_default_is_no_member_of_its_group(void **state)
 {
     char create[80];
     (void)state;
-    found();
+    found_without_forwarding();
     uint32_t leader = node_group_leader(node_at(1), 0), member = leader % NODES + 1;
     struct connection *client = connect_to(member);
     snprintf(create, sizeof create, "GROUP.CREATE a PROTOCOL raft K 0 MEMBERS %u PREFIX a:", member);
@@ -50,7 +75,7 @@ static void create_led_group(const char *name, uint32_t leader, uint32_t other)
 static void a_route_runs_although_no_leader_is_a_member_of_all_its_groups(void **state)
 {
     (void)state;
-    found();
+    found_without_forwarding();
     uint32_t leader = node_group_leader(node_at(1), 0), common = leader % NODES + 1, other = common % NODES + 1;
     create_led_group("a", leader, common);
     create_led_group("b", other, common);
@@ -66,7 +91,7 @@ static void a_route_runs_although_no_leader_is_a_member_of_all_its_groups(void *
 static void a_route_that_no_node_can_run_is_reported(void **state)
 {
     (void)state;
-    found();
+    found_without_forwarding();
     struct connection *client = connect_to(1);
     send_to(client, "GROUP.CREATE a PROTOCOL raft K 0 MEMBERS 1 PREFIX a:;"
                     "GROUP.CREATE b PROTOCOL raft K 0 MEMBERS 2 PREFIX b:;ROUTE.SET r FROM QUEUE a:q TO STREAM b:s");
@@ -79,7 +104,7 @@ static void a_route_that_no_node_can_run_is_reported(void **state)
 static void a_full_disk_makes_no_dead_letter_of_a_routes_message(void **state)
 {
     (void)state;
-    found();
+    found_without_forwarding();
     struct connection *client = connect_to(2);
     struct disk_testing *disk = &bench_machine(bench, 2)->disk;
     ask(client, "GROUP.CREATE a PROTOCOL raft K 0 MEMBERS 2 PREFIX a:", "+OK");
@@ -113,6 +138,7 @@ static void a_full_disk_makes_no_dead_letter_of_a_routes_message(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(the_leader_of_default_runs_a_route_whose_groups_it_does_not_host, tear_down),
         cmocka_unit_test_teardown(a_route_runs_although_the_leader_of_default_is_no_member_of_its_group, tear_down),
         cmocka_unit_test_teardown(a_route_runs_although_no_leader_is_a_member_of_all_its_groups, tear_down),
         cmocka_unit_test_teardown(a_route_that_no_node_can_run_is_reported, tear_down),

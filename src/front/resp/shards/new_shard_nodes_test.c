@@ -68,7 +68,7 @@ static void a_new_copy_of_a_shard_repeats_no_message_from_before_the_split(void 
     assert_true(copy_split(node_at(1), directory_slot_owner(node_directory(node_at(1)), 0), SLOT_OF_A, UNHEARD));
     pass(3000);
     uint32_t shard = directory_slot_owner(node_directory(node_at(3)), SLOT_OF_A);
-    ask(publisher, "EVAL \"return redis.call('PUBLISH','c','new')\" 1 a", ":0");
+    ask(publisher, "EVAL \"redis.call('PUBLISH','c','new')\" 1 a", "$-1");
     assert_int_equal(remote_find(node_at(3), shard)->member.state_index, 0);
     const struct member_plan plan = {.group = shard, .members = {1, 2, 3}, .member_count = 3};
     assert_true(node_plan(node_at(1), &plan, UNHEARD, why));

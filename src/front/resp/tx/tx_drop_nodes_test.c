@@ -1,5 +1,6 @@
 /* GROUP.DROP of a group that has no leader, and TX.RESOLVE, at three whole nodes. */
 #include "front/resp/groups/groups_nodes_test.h"
+#include "node/remote/remote_internal.h"
 #include "service/kv/tx/tx_words.h"
 
 enum { GROUP = 1 };
@@ -55,6 +56,9 @@ static void drop_under_outage_wait(uint32_t id)
     struct connection *admin = connect_to(id);
     ask(admin, "CONFIG SET outage wait", "+OK");
     send_to(admin, "GROUP.DROP a");
+    pass(node_request_timeout_ns(node_at(id)) / NS_PER_MS + 500);
+    hears(admin, "-TRYAGAIN the group does not answer this node*");
+    send_to(admin, "GROUP.DROP a FORCE");
     pass(node_request_timeout_ns(node_at(id)) / NS_PER_MS + 500);
     hears(admin, "+OK");
 }
@@ -315,7 +319,7 @@ static void a_node_that_is_no_member_sees_an_open_transaction(void **state)
     send_to(stranger, "GROUP.DROP a");
     pass(3000);
     hears(stranger, "-ERR the group has transactions*");
-    ask(stranger, "GET a:k", "-MOVED *");
+    ask(stranger, "GET a:k", "$-1");
     ask(listener, "SUBSCRIBE d", "*subscribe*");
     ask(holder, "TX.COMMIT;GET a:k", "+OK $1 v");
     ask(stranger, "GROUP.DROP a", "+OK");
@@ -341,7 +345,7 @@ static void a_node_that_hosts_neither_group_does_not_let_a_silent_home_go(void *
     pass(200);
     begin_in(3, GROUP + 1, 2, TX_FIRST | TX_PREPARE, GROUP);
     pass(200);
-    ask_in_vain(stranger, "GROUP.DROP a", "-ERR this node cannot ask the group b*");
+    ask_in_vain(stranger, "GROUP.DROP a", "-ERR transaction 3-9-2 is in doubt*");
 }
 
 /* The group has a session of node 1 by then, whose numbers the new member must not use again. */
@@ -357,7 +361,7 @@ static void join_after_asking(int64_t pause_ms)
     ask(holder, "MEMBER.PLAN a 1,2,3 K 1", "+*");
     pass(5000);
     ask(stranger, "INCR a:n;INCR a:n;INCR a:n;GET a:k", ":1 :2 :3 $1 v");
-    assert_int_equal(node_at(1)->remote_count, 0);
+    assert_null(remote_find(node_at(1), GROUP));
 }
 
 static void a_node_joins_a_group_that_it_has_just_asked(void **state)
@@ -390,11 +394,13 @@ static void a_node_that_cannot_see_a_partner_does_not_let_a_home_go(void **state
     pass(200);
     ask_in_vain(partner, "GROUP.DROP a", "-ERR transaction 3-9-2 is in doubt*");
     cut_from_node_1(3);
-    ask_in_vain(stranger, "GROUP.DROP a", "-ERR this node cannot ask the group b*");
+    send_to(stranger, "GROUP.DROP a");
+    pass(2 * node_request_timeout_ns(node_at(1)) / NS_PER_MS + 500);
+    hears(stranger, "-TRYAGAIN the group b does not answer*");
     bench_connect(bench, 1, 3);
     cut_from_node_1(2);
     pass(200);
-    ask_in_vain(stranger, "GROUP.DROP a", "-ERR this node cannot ask the group b*");
+    ask_in_vain(stranger, "GROUP.DROP a", "-ERR transaction 3-9-2 is in doubt*");
     ask(partner, "TX.RESOLVE 3-9-2 ABORT", ":1");
     ask_in_vain(stranger, "GROUP.DROP a FORCE", "+OK");
     bench_connect(bench, 1, 2);

@@ -73,13 +73,13 @@ static void expect_first_replies(struct connection *client)
     ask_slowly(client, "MULTI;STRLEN a:k;INCRBY n 6;ONCE m EXEC", "*QUEUED -TOKENUSED*");
 }
 
-static void a_retry_that_spans_a_new_group_gets_the_first_reply(void **state)
+static void no_new_group_comes_between_a_command_and_its_retry(void **state)
 {
     (void)state;
     found();
     struct connection *client = connect_to(1);
     expect_first_replies(client);
-    ask_slowly(client, "GROUP.CREATE a PROTOCOL raft PREFIX a:", "+OK");
+    ask_slowly(client, "GROUP.CREATE a PROTOCOL raft PREFIX a:", "-ERR * still has a token of ONCE*");
     expect_first_replies(client);
 }
 
@@ -103,7 +103,7 @@ int main(void)
         TEST(a_record_stays_if_the_group_of_the_key_took_no_part),
         TEST(a_group_is_not_dropped_while_a_retry_needs_it),
         TEST(force_drops_a_group_whose_token_is_one_of_many),
-        TEST(a_retry_that_spans_a_new_group_gets_the_first_reply),
+        TEST(no_new_group_comes_between_a_command_and_its_retry),
         TEST(a_retry_that_no_longer_spans_groups_gets_the_first_reply),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -368,12 +368,26 @@ static enum front_outcome refuse_for_silence(struct front_call *call, uint32_t g
                 "TRYAGAIN the group %s does not answer%s, and may have a transaction that waits for this group; "
                 "nothing was changed, so wait, ask another node, or add FORCE",
                 front_name_of_group(front, group),
-                route_is_gateway(&front->access) ? "" : " although its members are up");
+                has_quorum(front, group) ? " although its members are up" : "");
     return front_group_error(call, front_error_text(front));
 }
 
-/* For a group that is lost too, or whose member does not know the argument yet, this node's copy has to do. A
- * gateway has none, so it refuses if any group is silent. */
+static enum front_outcome refuse_unclosed(struct front_call *call)
+{
+    return front_group_error(call, "TRYAGAIN the group does not answer this node, and its members may still be serving "
+                                   "its keys; nothing was changed, so wait, ask one of them, or add FORCE if they are "
+                                   "lost for good");
+}
+
+/* A group that another node has dropped meanwhile has none. */
+static bool has_keys(const struct front *front, uint32_t group)
+{
+    const struct directory_group *listed = directory_find_number(node_directory(front->node), group);
+    return listed != NULL && front_group_has_keys(listed);
+}
+
+/* For a group that is lost too, or whose member does not know the argument yet, this node's copy has to do. A node
+ * without a copy, such as a gateway, refuses if the group is silent. */
 static enum front_outcome partners_asked(struct front_call *call)
 {
     const struct errand *errand = call->connection->errand;
@@ -386,11 +400,14 @@ static enum front_outcome partners_asked(struct front_call *call)
             return refuse_for_doubt(call, report.id);
         if (tx_text_begins(answer, "-OOM"))
             return front_group_error(call, unseen);
-        if (!part->reached && (!node_can(call->front->node)->see_progress || has_quorum(call->front, part->group)))
+        if (!part->reached && (!node_can(call->front->node)->see_progress ||
+                               !node_hosts(call->front->node, part->group) || has_quorum(call->front, part->group)))
             silent = part;
     }
     if (silent != NULL && !is_forced(call))
         return refuse_for_silence(call, silent->group);
+    if (has_keys(call->front, errand->parts[0].group) && !is_forced(call))
+        return refuse_unclosed(call);
     front_control *drop = errand->afterwards;
     errand_free(call->connection);
     return drop(call);
@@ -409,13 +426,6 @@ static enum front_outcome ask_partners(struct front_call *call)
     if (!whole || !access_compose(&errand->command, OP_TX_PARTS, (struct span[]){span_of(home, sizeof home)}, 1))
         return front_group_error(call, unseen);
     return errand_ask(call, true, partners_asked);
-}
-
-static enum front_outcome refuse_unclosed(struct front_call *call)
-{
-    return front_group_error(call, "TRYAGAIN the group does not answer this node, and its members may still be serving "
-                                   "its keys; nothing was changed, so wait, ask one of them, or add FORCE if they are "
-                                   "lost for good");
 }
 
 static enum front_outcome dropped(struct front_call *call)
@@ -459,13 +469,6 @@ static enum front_outcome give_up_keys(struct front_call *call)
     return errand_ask(call, false, keys_given_up);
 }
 
-/* A group that another node has dropped meanwhile has none. */
-static bool has_keys(const struct front *front, uint32_t group)
-{
-    const struct directory_group *listed = directory_find_number(node_directory(front->node), group);
-    return listed != NULL && front_group_has_keys(listed);
-}
-
 /* `next` goes on if the group is closed; NULL: it is dropped then. */
 static enum front_outcome hear_of_closing(struct front_call *call, front_control *next)
 {
@@ -478,8 +481,7 @@ static enum front_outcome hear_of_closing(struct front_call *call, front_control
                                  "ERR the group has transactions that are open or in doubt; see TX.LIST, and drop "
                                  "it when they have ended");
     if (!closed)
-        return check_here(call, part->group, true,
-                          has_keys(call->front, part->group) && !is_forced(call) ? refuse_unclosed : ask_partners);
+        return check_here(call, part->group, true, ask_partners);
     if (next != NULL)
         return next(call);
     if (has_keys(call->front, part->group))
@@ -514,6 +516,14 @@ static bool encode_search(const struct errand *errand, struct span position, str
     return access_compose(out, OP_ONCE_KNOWS, (struct span[]){span_of(group, sizeof group), position}, 2);
 }
 
+static void dismiss_partners(struct errand *errand)
+{
+    while (errand->count > 1)
+        errand_remove_part(errand, errand->count - 1);
+    errand->parts[0].settled = false;
+    buffer_clear(&errand->parts[0].command);
+}
+
 /* `again` hears the next page. `closed` goes on when there is no such record, and the group has been asked to close. */
 static enum front_outcome hear_of_tokens(struct front_call *call, front_control *again, front_control *closed)
 {
@@ -532,10 +542,7 @@ static enum front_outcome hear_of_tokens(struct front_call *call, front_control 
     }
     if (goes_on)
         return errand_ask(call, true, again);
-    while (errand->count > 1)
-        errand_remove_part(errand, errand->count - 1);
-    errand->parts[0].settled = false;
-    buffer_clear(&errand->parts[0].command);
+    dismiss_partners(errand);
     return ask_to_close(call, closed);
 }
 
@@ -567,7 +574,11 @@ static enum front_outcome closed_for_search(struct front_call *call)
 
 static enum front_outcome searched_while_open(struct front_call *call)
 {
-    return hear_of_tokens(call, searched_while_open, closed_for_search);
+    struct errand *errand = call->connection->errand;
+    if (errand->parts[0].reached)
+        return hear_of_tokens(call, searched_while_open, closed_for_search);
+    dismiss_partners(errand);
+    return check_here(call, errand->parts[0].group, true, ask_partners);
 }
 
 static bool may_be_asked(const struct front *front, uint32_t group)
@@ -594,6 +605,6 @@ enum front_outcome tx_before_drop(struct front_call *call, uint32_t group, front
     errand->patience_ns = DROP_PATIENCE_NS;
     errand->gives_up = true; /* a group that is lost for good must be able to go */
     if (!asks) /* a node that is no member cannot tell whether the group is lost */
-        return check_here(call, group, true, is_forced(call) ? ask_partners : refuse_unclosed);
+        return check_here(call, group, true, ask_partners);
     return must_close && !is_forced(call) ? search_tokens(call, searched_while_open) : ask_to_close(call, drop_closed);
 }

@@ -7,6 +7,7 @@
 #include "service/directory/directory.h"
 #include "service/kv/kv.h"
 #include "service/kv/transfer/transfer_rules.h"
+#include "service/kv/tx/tx_driven.h"
 
 /* The call of `from` is executed at `to`; its answer stays there. */
 static void carry_call(struct group *from, struct group *to)
@@ -322,7 +323,7 @@ static void test_a_script_with_a_key_of_a_new_group_does_nothing(void **state)
     kv_follow_directory(home.test->kv, &directory);
     expect_error(run_step(&home, (struct step){.id = 1, .flags = TX_FIRST | TX_HOST},
                           "EVAL redis.call('INCR',KEYS[1])redis.call('INCR',KEYS[2]) 2 k b:k"),
-                 "-TRYAGAIN");
+                 TX_SCRIPT_STRAYS);
     assert_int_equal(home.test->kv->tx.parts, 0);
 }
 
