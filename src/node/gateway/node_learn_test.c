@@ -15,6 +15,7 @@
 #include "protocol/replica/voter.h"
 #include "service/commands.h"
 #include "service/directory/kv_groups.h"
+#include "service/kv/shard/kv_shard_state.h"
 #include "service/none/none.h"
 
 enum { MEMBERS = 2, CLIENT = 3 };
@@ -156,7 +157,7 @@ static void a_hint_hurries(void **state)
     bench_advance(bench, 50 * NS_PER_MS);
     const struct bench_answer *answer = machine_answer(client_of(bench), set);
     assert_non_null(answer);
-    assert_non_null(strstr(answer->text, "-TRYAGAIN"));
+    assert_non_null(strstr(answer->text, SHARD_REFUSAL));
     assert_true(node_hosts(client_of(bench)->node, 1));
 }
 

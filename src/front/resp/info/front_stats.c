@@ -1,5 +1,6 @@
 /* What the node did for its clients, for INFO: the figures of core/front_count.c as text, and how much a second. */
 #include "base/time.h"
+#include "base/compare.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/info/info_state.h"
@@ -90,11 +91,6 @@ static uint64_t since(uint64_t now, uint64_t before)
     return now > before ? now - before : 0; /* a group that has gone takes its figures along */
 }
 
-static uint64_t sum_or_max(uint64_t one, uint64_t other, bool max)
-{
-    return !max ? one + other : one > other ? one : other;
-}
-
 static bool figures_sum(const struct front *front, struct service_figures *out)
 {
     *out = (struct service_figures){0};
@@ -109,10 +105,9 @@ static bool figures_sum(const struct front *front, struct service_figures *out)
         any = true;
         out->awaited += figures.awaited;
         out->needed += figures.needed;
-        /* Shards have copies of the same scripts, and run them one at a time. */
-        bool copies = listed != NULL && directory_is_shard(listed);
-        out->scripts = sum_or_max(out->scripts, figures.scripts, copies);
-        out->script_bytes = sum_or_max(out->script_bytes, figures.script_bytes, copies);
+        /* The groups have copies of the same scripts, and run them one at a time. */
+        out->scripts = larger(out->scripts, figures.scripts);
+        out->script_bytes = larger(out->script_bytes, figures.script_bytes);
         out->changes += figures.changes;
         out->discarded += figures.discarded;
         out->freed += figures.freed;
