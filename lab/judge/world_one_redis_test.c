@@ -406,9 +406,6 @@ static void note_change(const struct world *world, const struct step *step, stru
     seen.created += has && !had;
     seen.nested += has && !had && owner_of(prefixes[step->prefix]) >= 0;
     seen.not_created += step->kind == CREATE && !has && !outcome->refused;
-    /* After this refusal the group takes no transactions for ten seconds, so a BLMOVE would time out. */
-    if (begins(outcome->reply, "-ERR a retry under ONCE"))
-        cluster.resume_ns = world->now_ns + 11 * NS_PER_S;
     if (had && !has)
         note_drop(step, outcome);
     cluster.has_group[step->prefix] = has;

@@ -52,7 +52,7 @@ static inline uint32_t sites_fewest(const struct protocol *protocol)
 static inline struct world_result sites_run(struct world_options options, struct sites_plot plot)
 {
     struct world_result result;
-    struct world *world;
+    struct world *world = NULL;
     options.service = options.service != NULL ? options.service : service_find("kv");
     options.node_count = options.node_count != 0 ? options.node_count : sites_fewest(options.protocol);
     if (plot.successions)

@@ -5,6 +5,8 @@
 #include "service/kv/record/kv_record.h"
 #include "service/kv/store/kv_store_state.h"
 
+struct kv;
+
 /* A checkpoint that is being written (kv_checkpoint.c). */
 struct kv_checkpoint {
     bool running;

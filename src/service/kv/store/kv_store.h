@@ -54,10 +54,10 @@ static inline uint8_t *entry_string_bytes(struct kv *, struct entry *entry)
     return entry_value_bytes(entry);
 }
 
-/* Empty for a string. It is defined behind struct kv (kv_state.h). */
-static inline struct items entry_items(struct kv *kv, const struct entry *entry);
-
-/* The same to be read only, which counts as no work. Empty for NULL too. */
+/* The row of a value, to be read only, which counts as no work. Empty for a string, and for NULL.
+ *
+ * The fourth function, entry_items, gives the row to be written. It needs struct kv, and so stands in kv_state.h.
+ */
 static inline struct items entry_items_view(const struct kv *, const struct entry *entry)
 {
     return (struct items){.root = entry != NULL ? entry_root(entry) : NULL};
