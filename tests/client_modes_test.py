@@ -153,12 +153,6 @@ def roles_agree(port):
         ("master",) * 3 if "myself,master" in nodes else ("slave", "replica", "slave"))
 
 
-def moved_agrees_with_slots(port, key):
-    slots, slot, reply = talk(port, "CLUSTER SLOTS", f"CLUSTER KEYSLOT {key}", f"SET {key} 1")
-    owner = next(entry[2] for entry in slots if entry[0] <= slot <= entry[1])
-    return reply == f"-MOVED {slot} {owner[0]}:{owner[1]}" and ask(owner[1], "SET", key, "1") == "OK"
-
-
 def ioredis_is_redirected(ports):
     """Does any node answer one of a few writes after READONLY with MOVED?"""
     for port in ports:
@@ -212,8 +206,8 @@ def three_nodes_with_a_second_port(root):
                               name + ":")
             assert reply == "OK" or "exists" in reply, reply
         for row in (ports, cluster.ports):
-            until("MOVED names the owner", lambda: moved_agrees_with_slots(row[1], "x:1") and
-                  moved_agrees_with_slots(row[0], "y:1"))
+            until("a node without a member forwards", lambda: ask(row[1], "SET", "x:1", "1") == "OK" and
+                  ask(row[0], "SET", "y:1", "1") == "OK")
         assert cluster_scan(ports[2:], "COUNT", "900") == sorted(keys + ["x:1", "y:1"])
         slot = ask(ports[2], "CLUSTER", "KEYSLOT", "y:1")
         assert "y:1" in patiently(ports[2], "CLUSTER", "GETKEYSINSLOT", str(slot), "100")

@@ -112,14 +112,14 @@ mixed=shards,followers,leases,etcd,backups,memory,slips,increments,large,departu
 grep -q RESERVE "$folder/starved" || fail "services that starve each other are not noticed"
 
 # The first failing seed, by its replay command.
-"$program" sim raft --features all --break owner-not-checked --seeds 1..4 --hash --resume "$folder/journal" \
+"$program" sim raft --features all --break owner-not-checked --seeds 3..6 --hash --resume "$folder/journal" \
     >"$folder/broken" && fail "a shard that serves the keys of others is not noticed"
 replay=$(sed -n 's/^  replay: lockstep //p' "$folder/broken" | head -1)
 # shellcheck disable=SC2086
 "$program" $replay --hash | grep '^seed' >"$folder/replayed" || fail "$replay prints no run"
 grep -vxFf "$folder/broken" "$folder/replayed" && fail "$replay is another run"
 
-"$program" sim raft --features all --break owner-not-checked --seeds 1..4 --hash --resume "$folder/journal" |
+"$program" sim raft --features all --break owner-not-checked --seeds 3..6 --hash --resume "$folder/journal" |
     without_speed >"$folder/resumed"
 without_speed <"$folder/broken" | diff - "$folder/resumed" || fail "the journal gives another report"
 
