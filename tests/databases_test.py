@@ -97,7 +97,8 @@ def groups(cluster):
 def never_half(cluster):
     node = cluster.port + 1
     assert say(node, "GROUP.CREATE two PROTOCOL raft MEMBERS 1,2 PREFIX two:") == ["OK"]
-    until("node 3 serves it", lambda: works(cluster.port + 3, "two:a") and "two:a" in ask(cluster.port + 3, "KEYS", "*"))
+    third = cluster.port + 3
+    until("node 3 serves it", lambda: works(third, "two:a") and "two:a" in ask(third, "KEYS", "*"))
     cluster.nodes[2].kill()
     cluster.nodes[1].kill()
     cluster.start(1, "--request-timeout", "1s")

@@ -192,8 +192,7 @@ def features(folder):
         check_edge(client, 256, lambda n: f"ACL SETUSER {'u' * n}", "256")
         for n in range(17):
             accepted(client(f"GROUP.CREATE g{n} PROTOCOL raft PREFIX g{n}:"))
-        assert client.multi(*[f"INCR g{n}:k" for n in range(16)]) == [1] * 16
-        refused(client.multi(*[f"INCR g{n}:k" for n in range(17)]), "16")
+        assert client.multi(*[f"INCR g{n}:k" for n in range(17)]) == [1] * 17
         client.call("HELLO 3")
         accepted(client("CLIENT TRACKING ON BCAST " + " ".join(f"PREFIX {n:04}" for n in range(1024))))
         refused(client("CLIENT TRACKING ON BCAST PREFIX more"), "1024")

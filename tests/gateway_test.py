@@ -543,7 +543,7 @@ def the_rules_of_the_newest_level_hold(port):
     with contextlib.closing(Client(port)) as client:
         assert client("MULTI", "DEL h:1", "DEL g:1", "ONCE t EXEC")[-1] == [0, 0]
         assert "token of ONCE" in str(ask(port + 1, "GROUP.CREATE", "h", "PROTOCOL", "raft", "PREFIX", "h:"))
-        assert client("ONCE.ACK h:1 t", "ONCE.ACK g:1 t") == [1, 1]
+        assert client("ONCE.ACK h:1 t") == 1
         assert client("CLIENT SETINFO LIB-NAME test", "TX.BEGIN") == ["OK", "OK"]
         assert "ABORTED" in str(client("SET g:unmarked 1"))
 

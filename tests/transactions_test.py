@@ -69,7 +69,8 @@ def values_travel(one, two, _):
     move = "local n = redis.call('DECRBY', KEYS[1], ARGV[1]) return {n, redis.call('INCRBY', KEYS[2], ARGV[1])}"
     assert one(("EVAL", move, "2", "a:from", "b:to", "5")) == [-5, 5]
     assert two("GET a:from", "GET b:to") == ["-5", "5"]
-    assert one(("EVAL", "return redis.call('INCR', 'b:other')", "2", "a:from", "b:to")) == 1 and two("GET b:other") == "1"
+    assert one(("EVAL", "return redis.call('INCR', 'b:other')", "2", "a:from", "b:to")) == 1
+    assert two("GET b:other") == "1"
     assert one.multi("COPY a:from b:to DB 1") == [1]
     assert two("GET b:to", "SELECT 1", "GETDEL b:to", "SELECT 0") == ["5", "OK", "-5", "OK"]
 

@@ -1,8 +1,8 @@
 /* Commands that take much memory or time, on machines that have little of both.
  *
  * In a *greedy* run each process has a small memory, and one whose services' heaps pass it violates MEMORY, where a
- * real system would kill it. The steps of commands (service/kv/limits/kv_meter.h) take virtual time, and each counts many
- * times, so that an endless script costs the simulator little. */
+ * real system would kill it. The steps of commands (service/kv/limits/kv_meter.h) take virtual time, and each counts
+ * many times, so that an endless script costs the simulator little. */
 #ifndef LOCKSTEP_HOST_WORLD_WORLD_GREED_H
 #define LOCKSTEP_HOST_WORLD_WORLD_GREED_H
 

@@ -2,7 +2,8 @@
  *
  * Whether a command fails must not depend on the member that executes it. So a node never tells its service how much
  * memory is free. It proposes a *grant*, which is an ordered command, and every member computes the same *bound* from
- * the grants in the log. service/kv/limits/kv_bound.h has that half, and node/memory/node_grant.c decides what a node grants.
+ * the grants in the log. service/kv/limits/kv_bound.h has that half, and node/memory/node_grant.c decides what a node
+ * grants.
  */
 #ifndef LOCKSTEP_CONTRACT_MEMORY_H
 #define LOCKSTEP_CONTRACT_MEMORY_H

@@ -37,7 +37,8 @@ enum {
 static uint64_t data_max_of(const struct member *member)
 {
     const struct node_grants *grants = grants_of(member->node);
-    /* Such a group of keys only has its nodes look again (service/kv/limits/kv_maxmemory.h), so it can follow CONFIG SET. */
+    /* Such a group of keys only has its nodes look again (service/kv/limits/kv_maxmemory.h), so it can follow CONFIG
+     * SET. */
     if (member->admits && member->service->evicts != NULL)
         return grants->maxmemory;
     return grants->has_service_limit ? grants->service_limit : member->spec->tuning.service_bytes_max;

@@ -6,7 +6,8 @@
 enum { GOAL_REPAIR = 32 }; /* beside those of enum goal_kind */
 
 /* The lost members may have gone on unheard, but not by so many commands or reconfigurations. The limits are those of a
- * key's version (service/kv/store/kv_entry.h), and of the instance in a term that guests are told (remote/guest_tell.c). */
+ * key's version (service/kv/store/kv_entry.h), and of the instance in a term that guests are told
+ * (remote/guest_tell.c). */
 static const uint64_t INDEX_GAP = UINT64_C(1) << 44, INDEX_END = UINT64_C(1) << 55;
 enum { INSTANCE_GAP = 256, INSTANCE_END = 1 << 19 };
 

@@ -7,7 +7,7 @@
 enum { FRONT_IDLE_MAX = 64, FRONT_IDLE_SIZE = 24 };
 
 struct config_state {
-    char save[128];                                                       /* CONFIG save, as it was set */
+    char save[128];                             /* CONFIG save, as it was set */
     uint32_t settings_changed;                  /* by CONFIG SET: bits by the place of the parameter */
     uint32_t tls_changed;                       /* the same, of the settings of TLS */
     uint64_t idle_changed;                      /* the same, of config_idle */

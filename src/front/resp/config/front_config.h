@@ -4,10 +4,10 @@
 
 #include "front/resp/settings/parameters.h"
 
-extern const struct config_family config_own;    /* of this front */
-extern const struct config_family config_tls;    /* the host's that change together: front_tls.h */
-extern const struct config_family config_idle;   /* Redis' that are taken, and change nothing here */
-extern const struct config_family config_fixed;  /* Redis' that have one value here */
+extern const struct config_family config_own;   /* of this front */
+extern const struct config_family config_tls;   /* the host's that change together: front_tls.h */
+extern const struct config_family config_idle;  /* Redis' that are taken, and change nothing here */
+extern const struct config_family config_fixed; /* Redis' that have one value here */
 
 /* For front_config_is_valid. */
 bool front_config_check(const struct front_call *call);

@@ -203,7 +203,7 @@ struct connection {
     struct listener *listener; /* listen/listening.h */
     struct input_order *order; /* NULL until it is needed */
     struct errand *errand;
-    uint64_t tie;                /* its number for services (front_tie.c); 0: none knows it */
+    uint64_t tie;           /* its number for services (front_tie.c); 0: none knows it */
     struct buffer blocking; /* its command that may wait, for SLOWLOG: the node does not keep it until the answer */
     struct read_session *session; /* consistency/read_session.h; NULL until it is needed */
     uint64_t last_write_index;

@@ -3,8 +3,8 @@
  *
  * Memory is set aside before it is used, wherever the amount can be known. A large request announces its size, and is
  * read only when the reserve has space for all its copies. A request goes to the node with *room* for its answer
- * (service/kv/limits/kv_room.h); if the answer needs more, nothing is executed, and the request is handed in again with that
- * much (tx/defer.c). A connection that finds no space waits in a queue, and is refused if the queue stops moving.
+ * (service/kv/limits/kv_room.h); if the answer needs more, nothing is executed, and the request is handed in again with
+ * that much (tx/defer.c). A connection that finds no space waits in a queue, and is refused if the queue stops moving.
  *
  * Two things cannot be foreseen: messages for subscribers, and input from a client that sends without reading. When
  * they take the reserve over its limit, the connections that hold most of them are closed.

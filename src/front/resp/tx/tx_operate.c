@@ -367,8 +367,7 @@ static enum front_outcome refuse_for_silence(struct front_call *call, uint32_t g
     front_print(&front->text,
                 "TRYAGAIN the group %s does not answer%s, and may have a transaction that waits for this group; "
                 "nothing was changed, so wait, ask another node, or add FORCE",
-                front_name_of_group(front, group),
-                has_quorum(front, group) ? " although its members are up" : "");
+                front_name_of_group(front, group), has_quorum(front, group) ? " although its members are up" : "");
     return front_group_error(call, front_error_text(front));
 }
 
@@ -604,7 +603,8 @@ enum front_outcome tx_before_drop(struct front_call *call, uint32_t group, front
     errand->afterwards = drop;
     errand->patience_ns = DROP_PATIENCE_NS;
     errand->gives_up = true; /* a group that is lost for good must be able to go */
-    if (!asks) /* a node that is no member cannot tell whether the group is lost */
+    /* A node that is no member cannot tell whether the group is lost. */
+    if (!asks)
         return check_here(call, group, true, ask_partners);
     return must_close && !is_forced(call) ? search_tokens(call, searched_while_open) : ask_to_close(call, drop_closed);
 }

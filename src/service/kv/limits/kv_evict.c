@@ -6,9 +6,9 @@
 #include "service/kv/tx/tx.h"
 
 enum {
-    UPKEEP_VICTIMS = 256,    /* of one proposal, so that clients come in between */
-    SAMPLES_FACTOR = 3,      /* makes up for the pool of earlier candidates that Redis has */
-    PASSED_FACTOR = 8,       /* so many times the sample is looked at for keys that expire */
+    UPKEEP_VICTIMS = 256, /* of one proposal, so that clients come in between */
+    SAMPLES_FACTOR = 3,   /* makes up for the pool of earlier candidates that Redis has */
+    PASSED_FACTOR = 8,    /* so many times the sample is looked at for keys that expire */
 };
 
 static bool spares_lasting(const struct kv *kv)

@@ -23,7 +23,7 @@ struct kv_meter {
     bool over_budget; /* it has used a whole budget in vain */
     enum meter_end end;
     uint64_t work_max, needed_bytes;
-    uint64_t bytes_before; /* of the data */
+    uint64_t bytes_before;   /* of the data */
     struct meter_step *step; /* of the step of a transaction that runs, or NULL */
     /* Of the innermost command: */
     uint64_t bytes_max, data_bytes, made_before;

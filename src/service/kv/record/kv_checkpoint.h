@@ -21,7 +21,7 @@ struct kv_checkpoint {
         uint64_t count, swapped;
     } parts[KV_ALL_DATABASES];
     uint32_t part, part_count;
-    uint32_t tied;    /* entries written whose hash is the position */
+    uint32_t tied;                /* entries written whose hash is the position */
     struct kv_record_value value; /* of the last entry, while it is being written. A string's block stays until then */
     struct kv_record_position at;
     struct base_row in_base; /* of that row; no items: it is written whole, and gets no labels */

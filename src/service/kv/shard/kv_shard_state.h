@@ -49,9 +49,9 @@ struct kv_shard {
     struct key_prefix prefix;      /* it owns only the keys that this claims; empty: the ordinary ones */
     struct prefix_claims claims;   /* of other shards, to ordinary keys in its slots */
     struct kv_claims others;
-    uint64_t generation;           /* see kv_shard_generation */
-    uint64_t epoch;                /* the number of splits in its history, those of its ancestors included */
-    uint64_t born;                 /* the index at which it was divided from its parent; 0 in `default` */
+    uint64_t generation; /* see kv_shard_generation */
+    uint64_t epoch;      /* the number of splits in its history, those of its ancestors included */
+    uint64_t born;       /* the index at which it was divided from its parent; 0 in `default` */
     /* Keys of other slots are still stored, and hidden. They are dropped from this database and hash on. */
     bool sheds;
     uint32_t shed_db;

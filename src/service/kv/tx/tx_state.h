@@ -54,10 +54,10 @@ struct kv_tx {
     struct deletion_locks deletion;
 
     /* Within a delivery: */
-    bool sweeps;   /* one is due */
-    bool released; /* something has happened that detained commands may wait for */
+    bool sweeps;               /* one is due */
+    bool released;             /* something has happened that detained commands may wait for */
     unsigned previewed_manner; /* of a driven step, while its commands run on a preview (tx_exclusive.c) */
-    bool may_stop; /* the command can be given up as a whole while its script runs */
+    bool may_stop;             /* the command can be given up as a whole while its script runs */
     struct tx_hindrance hindrance;
     struct workspace *workspace; /* of the step that runs */
     const struct ticket *ticket; /* of the detained command that runs */
