@@ -32,7 +32,8 @@ def main():
             wait_for_limit(cluster, 768 * MIB)
             resize_container(256 * MIB)
             wait_for_limit(cluster, 256 * MIB)
-            assert "now has a memory limit of 256 MiB" in pathlib.Path(cluster.nodes[0].log).read_text()
+            log = pathlib.Path(cluster.nodes[0].log)
+            until("it says so", lambda: "now has a memory limit of 256 MiB" in log.read_text())
             resize_container(512 * MIB)
             wait_for_limit(cluster, 512 * MIB)
             assert client("INCR kept") == 2

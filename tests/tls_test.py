@@ -482,8 +482,9 @@ class Clusters(Case):
             configure(client, "tls-port", ports[at], *files(f"tls/node-{at + 1}"))
             until(lambda: told_ports(secure(first)) == ports[:at + 1])
         self.assertEqual(told_ports(clients[0]), list(cluster.ports))
-        clients[0].execute_command(*"GROUP.CREATE far PROTOCOL raft MEMBERS 3 PREFIX far:".split())
-        until(lambda: run("redis-cli", "-c", "-p", first, *CLIENT, "SET", "far:1", "x").endswith("OK\n"))
+        # No node forwards to a group for study, so the reply is MOVED.
+        create = "GROUP.CREATE far PROTOCOL anti-entropy SERVICE till MEMBERS 3 PREFIX far:"
+        clients[0].execute_command(*create.split())
         until(lambda: f":{ports[2]}" in run("redis-cli", "-p", first, *CLIENT, "GET", "far:1"))
         self.assertIn(f":{cluster.ports[2]}", run("redis-cli", "-p", cluster.ports[0], "GET", "far:1"))
         self.assertIn(f":{ports[2]}", run(PROGRAM, "status", "--wait", "40s", "-p", first, *CLIENT))

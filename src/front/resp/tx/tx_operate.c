@@ -10,6 +10,7 @@
 #include "front/resp/tx/outside.h"
 #include "node/capabilities.h"
 #include "node/node_leadership.h"
+#include "node/node_members.h"
 #include "node/node_shards.h"
 
 static const int64_t DROP_PATIENCE_NS = 1500 * NS_PER_MS; /* for those that end by themselves */
@@ -545,11 +546,26 @@ static enum front_outcome hear_of_tokens(struct front_call *call, front_control 
     return ask_to_close(call, closed);
 }
 
-static enum front_outcome search_tokens(struct front_call *call, front_control *then)
+static bool has_majority_down(const struct node *node, uint32_t group)
+{
+    struct roster roster;
+    struct cluster_node member;
+    uint32_t ids[ROSTER_MEMBERS_MAX], down = 0;
+    uint32_t count = node_roster(node, group, &roster) ? roster_list(&roster, SEAT_MEMBER, ids) : 0;
+    for (uint32_t i = 0; i < count; i++)
+        down += node_cluster_node(node, ids[i], &member) && !member.up;
+    return down > 0 && 2 * down >= count;
+}
+
+/* Only the search of a closed group must be complete, so the other does not wait for partners that seem to be lost. */
+static enum front_outcome search_tokens(struct front_call *call, bool is_closed, front_control *then)
 {
     static const uint8_t beginning[8];
     bool whole = add_partners(call->connection);
     struct errand *errand = call->connection->errand;
+    for (uint32_t i = errand->count - 1; !is_closed && i > 0; i--)
+        if (has_majority_down(call->front->node, errand->parts[i].group))
+            errand_remove_part(errand, i);
     if (!whole || !encode_search(errand, span_of(beginning, sizeof beginning), &errand->command))
         return front_group_error(call, no_memory);
     return errand_ask(call, true, then);
@@ -563,7 +579,7 @@ static enum front_outcome searched_while_closed(struct front_call *call)
 
 static enum front_outcome search_while_closed(struct front_call *call)
 {
-    return search_tokens(call, searched_while_closed);
+    return search_tokens(call, true, searched_while_closed);
 }
 
 static enum front_outcome closed_for_search(struct front_call *call)
@@ -606,5 +622,7 @@ enum front_outcome tx_before_drop(struct front_call *call, uint32_t group, front
     /* A node that is no member cannot tell whether the group is lost. */
     if (!asks)
         return check_here(call, group, true, ask_partners);
-    return must_close && !is_forced(call) ? search_tokens(call, searched_while_open) : ask_to_close(call, drop_closed);
+    if (must_close && !is_forced(call))
+        return search_tokens(call, false, searched_while_open);
+    return ask_to_close(call, drop_closed);
 }
