@@ -412,8 +412,8 @@ class OneNode(Case):
 
 
 class Clusters(Case):
-    def cluster(self, protocol, encrypted):
-        cluster = Cluster(os.getcwd(), protocol, "--request-timeout", "60s")
+    def cluster(self, protocol, encrypted, options=()):
+        cluster = Cluster(os.getcwd(), protocol, "--request-timeout", "60s", *options)
         self.addCleanup(cluster.end)
         for node in cluster.nodes if encrypted else []:
             node.more = flags("tls-cluster", "yes", *files(f"tls/node-{node.number}"))
@@ -475,7 +475,7 @@ class Clusters(Case):
         until(lambda: peers(clients[0]) == (0, 0, 0) and peers(clients[2]) == (1, 0, 0))
 
     def test_clients_are_told_ports_of_their_kind(self):
-        cluster, clients = self.cluster("raft", encrypted=False)
+        cluster, clients = self.cluster("raft", encrypted=False, options=("--lab", "yes"))
         first = free_ports(3)
         ports = list(range(first, first + 3))
         for at, client in enumerate(clients):

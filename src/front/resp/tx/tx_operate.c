@@ -619,8 +619,7 @@ enum front_outcome tx_before_drop(struct front_call *call, uint32_t group, front
     errand->afterwards = drop;
     errand->patience_ns = DROP_PATIENCE_NS;
     errand->gives_up = true; /* a group that is lost for good must be able to go */
-    /* A node that is no member cannot tell whether the group is lost. */
-    if (!asks)
+    if (!asks || (must_close && !is_forced(call) && has_majority_down(call->front->node, group)))
         return check_here(call, group, true, ask_partners);
     if (must_close && !is_forced(call))
         return search_tokens(call, false, searched_while_open);
