@@ -596,6 +596,11 @@ static enum front_outcome searched_while_open(struct front_call *call)
     return check_here(call, errand->parts[0].group, true, ask_partners);
 }
 
+static enum front_outcome search_while_open(struct front_call *call)
+{
+    return search_tokens(call, false, searched_while_open);
+}
+
 static bool may_be_asked(const struct front *front, uint32_t group)
 {
     struct node_group_status status;
@@ -619,9 +624,11 @@ enum front_outcome tx_before_drop(struct front_call *call, uint32_t group, front
     errand->afterwards = drop;
     errand->patience_ns = DROP_PATIENCE_NS;
     errand->gives_up = true; /* a group that is lost for good must be able to go */
-    if (!asks || (must_close && !is_forced(call) && has_majority_down(call->front->node, group)))
+    if (!asks)
         return check_here(call, group, true, ask_partners);
-    if (must_close && !is_forced(call))
-        return search_tokens(call, false, searched_while_open);
-    return ask_to_close(call, drop_closed);
+    if (!must_close || is_forced(call))
+        return ask_to_close(call, drop_closed);
+    /* What this node knows already need not wait for a group that will hardly answer. */
+    return has_majority_down(call->front->node, group) ? check_here(call, group, true, search_while_open)
+                                                       : search_while_open(call);
 }
