@@ -192,8 +192,9 @@ static bool breaks(struct world_result result, const char *properties)
     return result.violated && strstr(properties, result.property) != NULL;
 }
 
-/* The run that breaks without the rule is sound with it. In about one calm run of fifteen with driven scripts, keys move
- * so often that a request times out behind them, whatever the rules. Such a seed shows nothing, and is passed over. */
+/* The run that breaks without the rule is sound with it. In about one calm run of fifteen with driven scripts, keys
+ * move so often that a request times out behind them, whatever the rules. Such a seed shows nothing, and is passed
+ * over. */
 static void expect_rule_needed(const struct variation *variation)
 {
     struct variation sound = *variation;
