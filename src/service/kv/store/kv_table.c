@@ -251,6 +251,9 @@ bool kv_table_expect(struct table *table, uint64_t hash, uint64_t count)
 {
     if (table->vacant && !occupy(table))
         return false;
+    /* A damaged checkpoint may announce any count, so each entry that has come vouches for only a million more. */
+    uint64_t count_max = ((uint64_t)table->count + 1) << 20;
+    count = count < count_max ? count : count_max;
     for (uint32_t depth; count >> (depth = segment_of(table, hash)->depth) > SEGMENT_FULL * 7 / 8;)
         if (depth == DEPTH_MAX || !segment_split(table, hash))
             return false;
