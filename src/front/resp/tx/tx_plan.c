@@ -4,8 +4,9 @@
  * to one group, which executes all, and get back those that changed. Groups are taken in descending order, by all
  * fronts, so whole transactions never wait for each other in a circle; the last one decides, in the same step.
  *
- * They do that by loans, which have moves of their own (tx_loans.h). Only below LEVEL_RECORDS do values travel as DUMP
- * writes them: for scripts, for patterns, and to or from a group with a prefix. The next paragraph is about that.
+ * They do that by loans, which have moves of their own (tx_loans.h). Values travel as DUMP writes them where the
+ * commands would need several rounds of loans and cannot have them, as after TX.BEGIN. Below LEVEL_RECORDS they also do
+ * for scripts, for patterns, and to or from a group with a prefix. The next paragraph is about that way.
  *
  * Of a long queue, a group lends only an excerpt (service/kv/tx/tx_excerpt.h). The host is the last group, unless a
  * shard has refused to lend such a queue whole. In the next attempt that shard only locks its keys in its turn, and is
