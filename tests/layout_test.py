@@ -106,7 +106,9 @@ def on_disk(root: str, path: str) -> str:
     return os.path.join(root, path if path.split("/")[0] in BESIDE else f"src/{path}")
 
 def floor_of(path: str) -> str:
-    """An exhibit lies beside its lesson, and belongs to the laboratory."""
+    """An exhibit lies beside its lesson, and belongs to the laboratory. A file of upgrade/ names its floor."""
+    if path.startswith("upgrade/"):
+        return path.removeprefix("upgrade/").split("_")[0]
     return "lab" if re.match(r"lessons/.*_exhibit\.[ch]$", path) else path.split("/")[0]
 
 def resolve(root, path, quote, name):
@@ -116,7 +118,7 @@ def resolve(root, path, quote, name):
         if os.path.exists(on_disk(root, beside)):
             return beside
     below = os.path.normpath(name)
-    if below.split("/")[0] in HEIGHT:
+    if floor_of(below) in HEIGHT:
         return below
     return None
 
@@ -185,7 +187,7 @@ def complaints_about(root, path):
         text = file.read()
     if TEST_NAME.search(path) and path.endswith(".c") and not path.endswith("_test.c") and floor != "testing":
         yield f"{shown}: would be compiled into a library that is installed; move it to src/testing/"
-    if floor == "front" and not stranger_of(path, FRONTS):
+    if path.startswith("front/") and not stranger_of(path, FRONTS):
         yield f"{shown}: belongs into the folder of a front that the list of fronts names"
     if os.path.dirname(path) == "protocol/consensus":
         yield f"{shown}: belongs into one of the folders {', '.join(CONSENSUS)} or shared"
@@ -282,6 +284,7 @@ def self_test():
         {"front/resp/f.c": "int a = LEVEL_SHARDS;\n"},
         {"node/kernel/k.c": "int a = LEVEL_TRANSFERS;\n"},
         {"front/f.c": ""},
+        {"node/o.c": '#include "upgrade/front_f.h"\n'},
         {"misc/m.c": ""},
         {"main.c": ""},
     ]

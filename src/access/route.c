@@ -6,6 +6,7 @@
 #include "contract/level.h"
 #include "node/node_shards.h"
 #include "service/directory/directory_keys.h"
+#include "upgrade/access_keyspace.h"
 
 struct routing {
     const struct directory *directory;
@@ -51,23 +52,17 @@ bool route_has_copy(const struct access *access, const struct directory_group *g
     return (replica != NULL && replica_copies(replica, group)) || route_is_member(access, group->number, node);
 }
 
-/* Without shards, a member of release 1.0 does not notice the restart of a node that forwards to it, and would keep
- * that node's blocked clients. */
-static bool may_forward(const struct node *node)
-{
-    return directory_is_sharded(node_directory(node)) || node_levels(node).agreed >= LEVEL_ONE_KEYSPACE;
-}
-
 bool route_forwards(const struct access *access, uint32_t group)
 {
-    return node_reaches_remotely(access->node, group) && may_forward(access->node);
+    return node_reaches_remotely(access->node, group) && !upgrade_forbids_forwarding(access->node);
 }
 
 enum route_reach route_reach(const struct access *access, const struct caller *caller, uint32_t group)
 {
     struct node *node = access->node;
-    if (group == 0 || ((node_directory(node)->sharded || node_hosts(node, group) || may_forward(node)) &&
-                       node_reach_group(node, group) && !route_came_late(access, caller, group)))
+    bool may_ask = node_directory(node)->sharded || !upgrade_forbids_forwarding(node);
+    if (group == 0 || ((may_ask || node_hosts(node, group)) && node_reach_group(node, group) &&
+                       !route_came_late(access, caller, group)))
         return ROUTE_HERE;
     if (directory_find_number(node_directory(access->node), group) == NULL)
         return ROUTE_DROPPED;

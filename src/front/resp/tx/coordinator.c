@@ -4,6 +4,7 @@
 
 #include "front/resp/tx/tx_loans.h"
 #include "front/resp/tx/tx_state.h"
+#include "upgrade/front_loans.h"
 
 void coordinator_list(struct coordinator *coordinator)
 {
@@ -32,7 +33,7 @@ struct coordinator *coordinator_create(struct connection *connection)
         coordinator->connection = connection;
         buffer_init(&coordinator->reading.error, front->heap);
         buffer_init(&coordinator->whole, front->heap);
-        buffer_init(&coordinator->kept, front->heap);
+        coordinator->lacks_records = upgrade_lacks_records(front);
         coordinator->stages = (struct stages){.commands.heap = front->heap, .answers.heap = front->heap};
         coordinator->lessons = coordinator_no_lessons(front->heap);
         buffer_init(&coordinator->drive.scanned, front->heap);
@@ -56,7 +57,6 @@ static void destroy(struct coordinator *coordinator)
     heap_free(coordinator->front->heap, coordinator->moves);
     heap_free(coordinator->front->heap, coordinator->routes);
     buffer_free(&coordinator->whole);
-    buffer_free(&coordinator->kept);
     buffer_free(&coordinator->stages.commands);
     buffer_free(&coordinator->stages.answers);
     buffer_free(&coordinator->lessons.wanted);

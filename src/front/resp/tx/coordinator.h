@@ -91,7 +91,7 @@ struct stages {
     /* Of the present one: */
     enum stage_kind { STAGE_NONE, STAGE_KEYS, STAGE_ALL_GROUPS, STAGE_CHECKS, STAGE_LOCKS, STAGE_SCRIPT } kind;
     bool guarded, holds_shards;
-    bool has_loans;           /* it is not driven, and its first stage locks the keys of all (tx_loans.h) */
+    bool locks_ahead;         /* its first stage locks the keys of all (tx_loans.h) */
     uint32_t command_parties; /* so many of the first parties have keys of commands */
     struct buffer commands;
     size_t begin, end; /* of the present stage's commands */
@@ -104,9 +104,7 @@ struct lessons {
     struct buffer wanted;   /* a parcel that names keys which the host must borrow, although no command declares them */
     struct buffer refusals; /* for each guard that has failed, two arguments: its check and the error */
     bool has_patterns;      /* so the host must know whose any key is */
-    bool has_keeper;
-    uint32_t keeper;       /* a shard that has a long queue, and so is to be the host */
-    uint32_t slot_changes; /* node_slot_changes, when an attempt that holds all shards was last turned away */
+    uint32_t slot_changes;  /* node_slot_changes, when an attempt that holds all shards was last turned away */
     struct drive_lessons drive;
 };
 
@@ -157,12 +155,17 @@ struct coordinator {
     struct drive drive;
     struct lessons lessons;
     struct loan_job *loans; /* NULL: the moves are all planned (tx_loans.h) */
-    struct buffer kept;     /* a parcel that names the keys of a host which is not the last group */
+    bool lacks_records;     /* upgrade/front_loans.h */
 };
 
 static inline bool coordinator_has_token(const struct coordinator *coordinator)
 {
     return coordinator->once.arguments.size > 0;
+}
+
+static inline struct span stages_present_commands(const struct stages *stages)
+{
+    return span_of(stages->commands.data + stages->begin, stages->end - stages->begin);
 }
 
 /* Of the client's request. */

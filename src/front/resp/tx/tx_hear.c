@@ -10,33 +10,12 @@
 
 enum { TIMEOUTS_BEHIND_TRANSFERS_MAX = 8 };
 
-/* What was lent goes to the host; what the host has changed, to its owners. NULL, or the error. */
-static const char *pass_on(struct coordinator *coordinator, const struct move *move, struct span parcel)
-{
-    bool kept = true;
-    if ((move->flags & TX_LEND) != 0) {
-        while ((move->flags & TX_HOST) == 0)
-            move++;
-        kept = buffer_append(&coordinator->parties[move->party].parcel, parcel.data, parcel.size);
-        parcel.size = 0;
-    }
-    for (struct tx_parcelled item; kept && tx_parcel_next(&parcel, &item);) {
-        struct party *owner = plan_party_of(coordinator, item.key);
-        if (owner == NULL || !owner->involved || owner == &coordinator->parties[move->party])
-            return TX_ERROR_STRAYS;
-        kept = tx_parcel_add(&owner->parcel, item);
-    }
-    return kept ? NULL : "OOM no memory left for the values of the transaction; nothing was executed";
-}
-
 const char *coordinator_take_step(struct coordinator *coordinator, const struct move *move, struct span values)
 {
     struct party *party = &coordinator->parties[move->party];
     struct span answers = values;
     party->undo_from = 0;
     buffer_clear(&party->watched);
-    if ((move->flags & TX_KEEPS) != 0)
-        return NULL;
     for (; party->count > 0; party->count--)
         (void)resp_next(&values);
     buffer_clear(&party->commands);
@@ -44,8 +23,7 @@ const char *coordinator_take_step(struct coordinator *coordinator, const struct 
     (void)buffer_append(&party->answers, answers.data, answers.size - values.size);
     drive_count_work(coordinator, span_from(values, resp_value_size(values)));
     if ((move->flags & TX_DECIDE) == 0)
-        return coordinator->loans != NULL ? loans_take(coordinator, resp_content(values))
-                                          : pass_on(coordinator, move, resp_content(values));
+        return coordinator->loans != NULL ? loans_take(coordinator, resp_content(values)) : NULL;
     coordinator_conclude(coordinator, TX_COMMIT);
     return NULL;
 }
@@ -87,10 +65,9 @@ static bool is_repeated(struct coordinator *coordinator, struct span error)
     return true;
 }
 
-/* Nothing need be returned to a group of whose keys none has changed. Returns an error, or nothing. */
+/* Returns an error, or nothing. */
 static struct span pass_move(struct coordinator *coordinator)
 {
-    const struct move *moves = coordinator->moves;
     if (coordinator->loans != NULL) {
         const char *error = loans_go_on(coordinator);
         return error != NULL ? span_string(error) : (struct span){0};
@@ -100,10 +77,7 @@ static struct span pass_move(struct coordinator *coordinator)
         if (error.size > 0)
             return span_of(error.data + 1, error.size - strlen("-\r\n"));
     }
-    do
-        coordinator->move++;
-    while (coordinator->move < coordinator->move_count && moves[coordinator->move].flags == TX_RETURN &&
-           coordinator->parties[moves[coordinator->move].party].parcel.size == 0);
+    coordinator->move++;
     return (struct span){0};
 }
 
@@ -202,14 +176,6 @@ static void want(struct coordinator *coordinator, struct span parcel)
     }
 }
 
-static void repeat_at(struct coordinator *coordinator, uint32_t keeper)
-{
-    coordinator->lessons.has_keeper = true;
-    coordinator->lessons.keeper = keeper;
-    coordinator->repeats = true;
-    coordinator_abort(coordinator);
-}
-
 /* In a transaction that stays open the step has only that script, and it has changed nothing. */
 static const char *drive_in_place(struct coordinator *coordinator, struct party *party)
 {
@@ -269,10 +235,6 @@ void coordinator_hear(struct coordinator *coordinator, const struct answer *answ
     coordinator->parties[move->party].joined |= answer->kind != ANSWER_REFUSED;
     if (answer->kind == ANSWER_VALUE && tx_text_begins(value, "-") && is_repeated(coordinator, span_from(value, 1)))
         return;
-    if (answer->kind == ANSWER_VALUE && (move->flags & TX_MAY_KEEP) != 0 && tx_text_begins(value, "-" TX_ERROR_KEEPS)) {
-        repeat_at(coordinator, coordinator->parties[move->party].group);
-        return;
-    }
     if (answer->kind == ANSWER_VALUE && (move->flags & TX_HOST) != 0 && tx_text_begins(value, "$")) {
         want(coordinator, resp_content(value));
         return;

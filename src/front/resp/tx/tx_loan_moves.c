@@ -1,6 +1,7 @@
 /* The moves of a job with loans (tx_loans.h). Each is planned when the one before it has been answered. */
 #include "base/time.h"
 #include "front/resp/tx/tx_loans.h"
+#include "upgrade/front_loans.h"
 
 static const char no_memory[] = "OOM no memory left for the values of the transaction; nothing was executed";
 
@@ -23,8 +24,7 @@ static struct span later_of(const struct lender *lender)
 static struct party *move_at(struct coordinator *coordinator, uint32_t party, uint32_t flags)
 {
     coordinator->move = 0;
-    coordinator->moves[0] = (struct move){party,
-                                          TX_LOANS | (coordinator->loans->has_records ? TX_RECORDS : 0u) | flags};
+    coordinator->moves[0] = (struct move){party, upgrade_step_flags(coordinator, TX_LOANS | TX_RECORDS | flags)};
     return &coordinator->parties[party];
 }
 
@@ -119,7 +119,7 @@ static bool take_lent(struct loan_job *job, uint32_t place, struct span parcel)
     struct lender *lender = &job->lenders[place];
     struct span rest = parcel;
     lender->state = LENDER_HAS_LENT;
-    for (struct tx_parcelled item; tx_parcel_next(&rest, &item);) {
+    for (struct tx_parcelled item; !job->has_dumps && tx_parcel_next(&rest, &item);) {
         if (loan_word_of(item.value) == LOAN_KEPT && item.value.size == 9) {
             lender->state = LENDER_KEEPS;
             lender->kept_bytes = load_u64(item.value.data + 1);
@@ -236,8 +236,8 @@ static const char *take_changed(struct coordinator *coordinator, struct span par
         uint32_t place = owner != NULL ? (uint32_t)(owner - coordinator->parties) : job->host;
         if (job->lenders[place].state != LENDER_HAS_LENT || place == job->host)
             return TX_ERROR_STRAYS;
-        job->lenders[place].gets_excerpt |= loan_has_mark(item.value, LOAN_IS_EXCERPT);
-        if (!tx_parcel_add(&job->lenders[place].changed, item) || !note_if_bulky(job, item, place))
+        job->lenders[place].gets_excerpt |= !job->has_dumps && loan_has_mark(item.value, LOAN_IS_EXCERPT);
+        if (!tx_parcel_add(&job->lenders[place].changed, item) || (!job->has_dumps && !note_if_bulky(job, item, place)))
             return no_memory;
     }
     return order_answers(coordinator) ? NULL : no_memory;

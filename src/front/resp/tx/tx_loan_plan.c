@@ -1,9 +1,9 @@
 /* Where the commands of a job with loans run, and what they need of their keys (tx_loans.h). */
-#include "access/known_group.h"
 #include "base/compare.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/shards/all_shards.h"
 #include "front/resp/tx/tx_loans.h"
+#include "upgrade/front_loans.h"
 
 /* A GUARD is checked apart from its command. */
 static bool next_command(struct span *commands, struct command *out)
@@ -46,7 +46,7 @@ static bool may_use_undeclared_keys(const struct command *command)
     return false;
 }
 
-static bool any_may_use_undeclared_keys(struct span commands)
+bool loans_may_want(struct span commands)
 {
     for (struct command command; next_command(&commands, &command);)
         if (may_use_undeclared_keys(&command))
@@ -54,26 +54,9 @@ static bool any_may_use_undeclared_keys(struct span commands)
     return false;
 }
 
-static bool may_use_records(const struct coordinator *coordinator)
+static bool hosts_all(const struct coordinator *coordinator, struct span commands)
 {
-    return known_group_has_level(&coordinator->front->access, 0, LEVEL_RECORDS);
-}
-
-/* The old form of loans needs the same hash key in all groups, and a group with a prefix has one of its own. */
-bool loans_suit(struct coordinator *coordinator, struct span commands)
-{
-    bool has_records = may_use_records(coordinator);
-    if (!has_records && (!front_is_divided(coordinator->front) || any_may_use_undeclared_keys(commands)))
-        return false;
-    for (struct command command; next_command(&commands, &command);) {
-        struct command_keys keys = keys_of(&command);
-        for (struct span key; command_keys_next(&keys, &key);) {
-            const struct party *party = plan_party_of(coordinator, key);
-            if (party == NULL || (!has_records && !party->is_shard && party->group != 0))
-                return false;
-        }
-    }
-    return true;
+    return loans_may_want(commands) || upgrade_needs_dumps(coordinator, commands);
 }
 
 static bool is_hosted(const struct coordinator *coordinator, const struct command *command)
@@ -127,7 +110,7 @@ size_t loans_reach(const struct coordinator *coordinator, struct span commands)
     struct precedence precedence = {0};
     struct span rest = commands;
     size_t size = 0;
-    if (any_may_use_undeclared_keys(commands))
+    if (hosts_all(coordinator, commands))
         return commands.size;
     for (struct command command; next_command(&rest, &command); size = commands.size - rest.size) {
         if (!is_hosted(coordinator, &command))
@@ -144,7 +127,7 @@ struct wanted {
     uint32_t db;
     enum loan_word word;
     uint32_t left, right;
-    struct span member;
+    struct span member; /* or what the host has said of a key that it wants */
 };
 
 static struct wanted one_end(bool right, uint64_t count)
@@ -230,10 +213,10 @@ static bool add_need(struct coordinator *coordinator, struct span key, const str
     uint8_t head[9] = {(uint8_t)wanted->word};
     store_u32(head + 1, wanted->left);
     store_u32(head + 5, wanted->right);
-    bool whole = buffer_append(&need, head, wanted->word == NEED_ENDS ? sizeof head : 1) &&
-                 buffer_append(&need, wanted->member.data, wanted->member.size) &&
-                 tx_parcel_add(&lender_of(coordinator, key)->needs,
-                               (struct tx_parcelled){wanted->db, key, buffer_span(&need)});
+    size_t head_size = coordinator->loans->has_dumps ? 0 : wanted->word == NEED_ENDS ? sizeof head : 1;
+    bool whole =
+        buffer_append(&need, head, head_size) && buffer_append(&need, wanted->member.data, wanted->member.size) &&
+        tx_parcel_add(&lender_of(coordinator, key)->needs, (struct tx_parcelled){wanted->db, key, buffer_span(&need)});
     buffer_free(&need);
     return whole;
 }
@@ -267,15 +250,15 @@ bool loans_create(struct coordinator *coordinator, struct span travelling)
     if (job == NULL)
         return false;
     job->hosted.heap = job->guests.heap = job->bulky.heap = job->piece.heap = heap;
-    job->has_records = may_use_records(coordinator);
-    job->hosts_all = any_may_use_undeclared_keys(travelling);
+    job->has_dumps = upgrade_needs_dumps(coordinator, travelling);
+    job->hosts_all = hosts_all(coordinator, travelling);
     job->lender_count = coordinator->party_count;
     for (uint32_t i = 0; i < job->lender_count; i++)
         job->lenders[i] = (struct lender){.commands.heap = heap, .needs.heap = heap, .changed.heap = heap};
     coordinator->loans = job;
     struct span wanted = buffer_span(&coordinator->lessons.wanted);
     for (struct tx_parcelled item; job->hosts_all && tx_parcel_next(&wanted, &item);)
-        if (!add_need(coordinator, item.key, &(struct wanted){.db = item.db, .word = NEED_WHOLE}))
+        if (!add_need(coordinator, item.key, &(struct wanted){.db = item.db, .word = NEED_WHOLE, .member = item.value}))
             return false;
     return true;
 }

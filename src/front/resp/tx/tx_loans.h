@@ -41,7 +41,7 @@ struct loan_job {
     bool commits, has_run; /* the second: the hosted commands */
     bool has_decided;
     bool hosts_all;
-    bool has_records; /* TX_RECORDS, for all its steps, even if the level rises meanwhile */
+    bool has_dumps;   /* upgrade/front_loans.h */
     bool locks_ahead; /* the keys of later stages */
     uint32_t host, home;
     uint32_t hosted_count;
@@ -60,8 +60,8 @@ struct loan_job {
 };
 
 /* tx_loan_plan.c. What returns false has run out of memory, unless it is a question. */
-/* May these commands, whose groups are parties already, run with loans? */
-bool loans_suit(struct coordinator *coordinator, struct span commands);
+/* May one of the commands use keys that it does not declare? */
+bool loans_may_want(struct span commands);
 /* How many bytes of the commands can be in one stage. */
 size_t loans_reach(const struct coordinator *coordinator, struct span commands);
 /* `travelling` are the job's commands if values travel for any of them, or else empty. */

@@ -5,6 +5,7 @@
 #include "base/random.h"
 #include "base/test_seed.h"
 #include "front/resp/groups/groups_nodes_test.h"
+#include "front/resp/tx/coordinator.h"
 
 enum { COMMAND_BYTES = 256 << 10, GROUPS = 4, LITTLE = 6000 /* bytes of the log */, LINE_SIZE = 400 };
 
@@ -108,15 +109,20 @@ static void fill(const char *key, unsigned count, const char *call)
 #define X10 "xxxxxxxxxx"
 #define MEMBER(number) #number X10 X10 X10 X10 X10 X10 X10 X10 X10 X10
 
-static int set_up(void **state)
+static int set_up_at(uint32_t level)
 {
-    (void)state;
     prepare(0);
     for (uint32_t id = 1; id <= NODES; id++) {
-        bench_machine(bench, id)->options.seed = id;
-        bench_machine(bench, id)->spec.tuning.command_bytes_max = COMMAND_BYTES;
+        struct machine *machine = bench_machine(bench, id);
+        machine->options.seed = id;
+        machine->options.holds_level = level < LEVEL_NEWEST;
+        machine->spec.tuning.command_bytes_max = COMMAND_BYTES;
+        start(id, true);
+        struct node *node = machine->node;
+        node->members[0]->sessions.level = node->identity.birth_level = node->identity.level = level;
     }
-    start_and_join(true);
+    bench_connect(bench, 1, 2);
+    join_third();
     client = connect_to(1);
     send_to(client, "SHARD.SPLIT INTO 3");
     pass(6000);
@@ -127,6 +133,18 @@ static int set_up(void **state)
     assert_true(b < a && b < c && a != c && a < GROUPS && c < GROUPS);
     spread = twin = (struct buffer){.heap = heap};
     return 0;
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    return set_up_at(LEVEL_NEWEST);
+}
+
+static int set_up_for_upgrade(void **state)
+{
+    (void)state;
+    return set_up_at(LEVEL_SERVED_MIN);
 }
 
 static int end_test(void **state)
@@ -403,6 +421,26 @@ static void random_transactions_do_what_they_do_in_one_shard(void **state)
     buffer_free(&text);
 }
 
+/* The keys of {c} are in a group with a prefix, so that values travel as dumps (upgrade/front_loans.h). */
+static void values_travel_before_the_level_has_risen(void **state)
+{
+    fill("{a}7", 3000, LIST);
+    both_cheaply("LMOVE {a}7 {b}8 LEFT RIGHT");
+    send_to(client, "GROUP.CREATE p PROTOCOL raft PREFIX {c}");
+    pass(3000);
+    hears(client, "+OK");
+    fill("{c}8", 1500, LIST);
+    both("LMOVE {c}8 {b}8 LEFT RIGHT");
+    assert_true(logged > LITTLE);
+    both("RPUSH {c}list 1 2;SET {a}w1 2;SET {a}w2 1;SET {b}v1 x");
+    both("MULTI;SET {a}w2 3;SORT {c}list BY {a}w* GET {b}v* STORE {b}9;LRANGE {b}9 0 -1;EXEC;DEL {b}9");
+    both("EVAL \"return redis.call('RPOPLPUSH', KEYS[1], KEYS[2])\" 2 {c}list {a}9;DUMP {a}9");
+    fill("{c}q", 3000, "'QUEUE.PUT', k, s");
+    both_cheaply("MULTI;RPOPLPUSH {a}9 {c}list;QUEUE.PUT {c}q last;EXEC");
+    random_transactions_do_what_they_do_in_one_shard(state);
+    assert_int_equal(node_level(node_at(1)), LEVEL_SERVED_MIN);
+}
+
 int main(void)
 {
 #define TEST(function) cmocka_unit_test_setup_teardown(function, set_up, end_test)
@@ -418,6 +456,7 @@ int main(void)
         TEST(a_move_may_take_longer_than_the_timeout_of_a_request),
         TEST(notifications_are_those_of_one_shard),
         TEST(random_transactions_do_what_they_do_in_one_shard),
+        cmocka_unit_test_setup_teardown(values_travel_before_the_level_has_risen, set_up_for_upgrade, end_test),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

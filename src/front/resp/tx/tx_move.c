@@ -20,8 +20,6 @@ static struct tx_head head_of(const struct coordinator *coordinator, const struc
                            .seniority = coordinator->seniority,
                            .end_slot = party->end_slot};
     head.flags |= (party->held ? TX_EXCLUSIVE : 0u) | (coordinator->stages.guarded ? TX_GUARDED : 0u) |
-                  (move->flags == TX_HOST && coordinator->whole.size > 0 ? TX_MAY_WANT : 0u) |
-                  (move->flags == TX_HOST && coordinator->kept.size > 0 ? TX_KEEPS : 0u) |
                   (coordinator->queues && move == coordinator->moves && move->flags == TX_PREPARE ? TX_QUEUES : 0u);
     for (uint32_t i = 0; i < coordinator->party_count; i++)
         head.flags |= coordinator->parties[i].joined ? TX_HOLDS : 0;
@@ -56,12 +54,11 @@ static bool encode_step(const struct coordinator *coordinator, const struct move
     if (move->flags == MOVE_TOLD)
         return access_compose(out, OP_TX_TOLD, (struct span[]){{bytes, TX_ID_SIZE}, others}, 2);
     uint16_t flags = front_memory_flags(coordinator->front, party->group);
-    bool only_locks = (move->flags & TX_KEEPS) != 0;
-    bool whole = command_begin(out, OP_TX_STEP, flags, 4 + (only_locks ? 0 : party->count)) == 0 &&
+    bool whole = command_begin(out, OP_TX_STEP, flags, 4 + party->count) == 0 &&
                  command_argument(out, span_of(bytes, head_size)) && command_argument(out, others) &&
                  command_argument(out, buffer_span(&party->watched)) &&
-                 command_argument(out, buffer_span(only_locks ? &coordinator->kept : &party->parcel)) &&
-                 (only_locks || buffer_append(out, party->commands.data, party->commands.size));
+                 command_argument(out, buffer_span(&party->parcel)) &&
+                 buffer_append(out, party->commands.data, party->commands.size);
     if (whole)
         command_end(out, 0);
     return whole;
@@ -145,8 +142,8 @@ static void hear_of_preparing(const struct ask *ask, const struct answer *answer
 static bool may_prepare_at_once(const struct coordinator *coordinator)
 {
     struct node *node = coordinator->front->node;
-    if (coordinator->whole.size == 0 || coordinator->in_order || coordinator->move != (coordinator->queues ? 1 : 0) ||
-        coordinator->move_count < coordinator->move + 3)
+    if (coordinator->whole.size == 0 || coordinator->in_order || coordinator->loans != NULL ||
+        coordinator->move != (coordinator->queues ? 1 : 0) || coordinator->move_count < coordinator->move + 3)
         return false;
     for (uint32_t i = coordinator->move; i < coordinator->move_count - 1; i++) {
         uint32_t group = coordinator->parties[coordinator->moves[i].party].group;

@@ -10,13 +10,13 @@
  * without any other group. That matters when only watched keys are elsewhere, since a repetition need not watch them.
  */
 #include "front/resp/core/front_errand.h"
-#include "contract/level.h"
 #include "front/resp/memory/front_memory.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/tx/coordinator.h"
 #include "node/node_shards.h"
 #include "service/directory/directory_keys.h"
 #include "service/kv/once/kv_once.h"
+#include "upgrade/access_keyspace.h"
 
 struct home_search {
     const struct front *front;
@@ -39,7 +39,7 @@ static bool put_fingerprint(struct coordinator *coordinator, struct span fingerp
     bool has_key = false;
     for (struct command command; !has_key && command_next(&commands, &command);)
         has_key = command_find_key(&command, is_of_home, &search, &words[0]);
-    if (!has_key || !known_group_has_level(&coordinator->front->access, 0, LEVEL_ONE_KEYSPACE))
+    if (!has_key || upgrade_keeps_groups_apart(&coordinator->front->access))
         return command_argument(&coordinator->once.arguments, fingerprint);
     bool whole = access_compose(&named, OP_ONCE_KNOWS, words, 2) &&
                  command_argument(&coordinator->once.arguments, buffer_span(&named));
@@ -82,7 +82,7 @@ static bool list_known_answers(const struct coordinator *coordinator, struct buf
     /* A transfer or a dropped group has brought all keys of the command into one shard since its first attempt. */
     if (coordinator->once.of_script && awaited > 0 &&
         (node_directory(coordinator->front->node)->latest_transfer != 0 ||
-         known_group_has_level(&coordinator->front->access, 0, LEVEL_ONE_KEYSPACE)))
+         !upgrade_keeps_groups_apart(&coordinator->front->access)))
         return reply_append(out, span_string(ONCE_PLACEHOLDER));
     bool whole = coordinator->once.of_script || reply_array(out, coordinator->route_count);
     for (size_t i = 0; whole && awaited < coordinator->route_count && i < coordinator->route_count; i++) {

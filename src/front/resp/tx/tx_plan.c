@@ -1,16 +1,8 @@
 /* From commands to the moves of a job (coordinator.h).
  *
- * Where each command has its keys in one group, each group executes its own. Else values travel: the others lend them
- * to one group, which executes all, and get back those that changed. Groups are taken in descending order, by all
- * fronts, so whole transactions never wait for each other in a circle; the last one decides, in the same step.
- *
- * They do that by loans, which have moves of their own (tx_loans.h). Values travel as DUMP writes them where the
- * commands would need several rounds of loans and cannot have them, as after TX.BEGIN. Below LEVEL_RECORDS they also do
- * for scripts, for patterns, and to or from a group with a prefix. The next paragraph is about that way.
- *
- * Of a long queue, a group lends only an excerpt (service/kv/tx/tx_excerpt.h). The host is the last group, unless a
- * shard has refused to lend such a queue whole. In the next attempt that shard only locks its keys in its turn, and is
- * the host when all others have lent theirs. Commands without keys need `default` as the host, so then none refuses.
+ * Where each command has its keys in one group, each group executes its own. Else values travel, by loans, which have
+ * moves of their own (tx_loans.h). Groups are taken in descending order, by all fronts, so whole transactions never
+ * wait for each other in a circle; the last one decides, in the same step.
  *
  * Under ONCE every attempt must find the same home, so that is the oldest group of the commands, whatever is watched.
  * If a watched key belongs to a still older group, the home takes its keys in its turn and decides in one more step.
@@ -100,7 +92,6 @@ void plan_clear(struct coordinator *coordinator)
     coordinator->move = coordinator->move_count = 0;
     coordinator->command_count = coordinator->route_count = 0;
     coordinator->has_pieces = coordinator->checks_pieces = false;
-    buffer_clear(&coordinator->kept);
     loans_destroy(coordinator);
     for (uint32_t i = 0; i < coordinator->party_count; i++) {
         struct party *party = &coordinator->parties[i];
@@ -129,12 +120,6 @@ static struct command_keys keys_of(struct command command)
     while (keys.rest.size == 0 && command_unwrap(&command, &command))
         keys = command_keys_of(command_of_service(command.op), &command);
     return keys;
-}
-
-static bool has_keys(struct command command)
-{
-    struct command_keys keys = keys_of(command);
-    return command_keys_next(&keys, &(struct span){0});
 }
 
 static uint32_t group_of(const struct front *front, struct command command)
@@ -179,7 +164,7 @@ enum join plan_join_of(const struct coordinator *coordinator, const struct comma
 }
 
 struct survey {
-    bool travels, wraps, has_keyless;
+    bool travels, wraps;
     uint32_t command_parties; /* in a whole transaction, so many of the first parties have keys of commands */
 };
 
@@ -194,7 +179,6 @@ static const char *survey(struct coordinator *coordinator, struct span commands,
         struct command_keys keys = keys_of(command);
         bool is_cut = plan_join_of(coordinator, &command) != JOIN_NOT;
         out->wraps |= command_wraps(command.op);
-        out->has_keyless |= !has_keys(command);
         if (span_has_patterns(directory, command)) {
             if (coordinator->whole.size == 0 && first != 0 && directory_shard_of(directory, first) == NULL)
                 return "CROSSGROUP after TX.BEGIN, a pattern of SORT must stay within the group of its key; nothing "
@@ -209,7 +193,6 @@ static const char *survey(struct coordinator *coordinator, struct span commands,
         }
     }
     out->command_parties = coordinator->party_count;
-    out->has_keyless |= coordinator->lessons.has_patterns;
     if (error == NULL)
         error = involve_wanted(coordinator);
     for (uint64_t version; error == NULL && kv_watched_next(&watched, &version, &key);)
@@ -229,34 +212,6 @@ static uint32_t last_party(const struct coordinator *coordinator)
             (!coordinator->parties[last].involved || coordinator->parties[i].group < coordinator->parties[last].group))
             last = i;
     return last;
-}
-
-/* The last group takes its own keys when it runs the commands. */
-static bool lend(struct coordinator *coordinator, struct tx_parcelled item, const struct party *host)
-{
-    struct party *owner = plan_party_of(coordinator, item.key);
-    if (owner != host)
-        return tx_parcel_add(&owner->parcel, item);
-    return !coordinator->lessons.has_keeper || host == &coordinator->parties[last_party(coordinator)] ||
-           tx_parcel_add(&coordinator->kept, item);
-}
-
-static bool lend_keys(struct coordinator *coordinator, struct command command, const struct party *host)
-{
-    struct command_keys keys = keys_of(command);
-    for (struct span key; command_keys_next(&keys, &key);)
-        if (!lend(coordinator, (struct tx_parcelled){command.flags & KV_FLAG_DATABASE, key, {0}}, host))
-            return false;
-    return true;
-}
-
-static bool lend_wanted(struct coordinator *coordinator, const struct party *host)
-{
-    struct span rest = buffer_span(&coordinator->lessons.wanted);
-    for (struct tx_parcelled item; tx_parcel_next(&rest, &item);)
-        if (!lend(coordinator, item, host))
-            return false;
-    return true;
 }
 
 bool plan_add_route(struct coordinator *coordinator, struct party *party, enum join join)
@@ -283,11 +238,10 @@ static bool deal_pieces(struct coordinator *coordinator, const struct command *c
     return true;
 }
 
-/* `host`: NULL unless whole values travel. */
-static bool deal(struct coordinator *coordinator, struct span commands, struct span watched, struct party *host)
+static bool deal(struct coordinator *coordinator, struct span commands, struct span watched)
 {
     for (struct command command; next_of_service(&commands, &command);) {
-        enum join join = host == NULL ? plan_join_of(coordinator, &command) : JOIN_NOT;
+        enum join join = plan_join_of(coordinator, &command);
         bool is_hosted = false;
         coordinator->command_count++;
         if (coordinator->loans != NULL && !loans_deal(coordinator, command, &is_hosted))
@@ -299,9 +253,8 @@ static bool deal(struct coordinator *coordinator, struct span commands, struct s
                 return false;
             continue;
         }
-        struct party *party = host != NULL ? host : plan_party_in(coordinator, group_of(coordinator->front, command));
-        if (!command_argument(&party->commands, command.whole) || !plan_add_route(coordinator, party, JOIN_NOT) ||
-            (host != NULL && !lend_keys(coordinator, command, host)))
+        struct party *party = plan_party_in(coordinator, group_of(coordinator->front, command));
+        if (!command_argument(&party->commands, command.whole) || !plan_add_route(coordinator, party, JOIN_NOT))
             return false;
     }
     struct span key;
@@ -309,7 +262,7 @@ static bool deal(struct coordinator *coordinator, struct span commands, struct s
         if (!buffer_append(&plan_party_of(coordinator, key)->watched, key.data - KV_WATCHED_HEAD_SIZE,
                            KV_WATCHED_HEAD_SIZE + key.size))
             return false;
-    return host == NULL || lend_wanted(coordinator, host);
+    return true;
 }
 
 /* ---- moves ---- */
@@ -362,63 +315,21 @@ static uint32_t home_of_token(struct coordinator *coordinator, struct span comma
     return home;
 }
 
-/* Only a whole transaction can be repeated with another host. */
-static bool may_have_keeper(const struct coordinator *coordinator, const struct survey *found)
+/* Unless the moves commit, `home` is the last party. */
+static const char *plan_moves(struct coordinator *coordinator, bool commits, uint32_t home)
 {
-    return coordinator->whole.size > 0 && coordinator->stages.kind == STAGE_NONE && !found->has_keyless;
-}
-
-/* The last party, unless an earlier attempt has found a long queue. */
-static uint32_t host_party(struct coordinator *coordinator)
-{
-    const struct party *keeper = plan_party_in(coordinator, coordinator->lessons.keeper);
-    return coordinator->lessons.has_keeper && keeper != NULL ? (uint32_t)(keeper - coordinator->parties)
-                                                             : last_party(coordinator);
-}
-
-/* The flags of a party's move that lends. */
-static uint32_t lending(const struct coordinator *coordinator, const struct survey *found, uint32_t party)
-{
-    bool may_keep = plan_is_shard(coordinator, party) && may_have_keeper(coordinator, found) &&
-                    !coordinator->lessons.has_keeper;
-    return TX_LEND | (coordinator->whole.size > 0 ? TX_MAY_WANT : 0u) | (may_keep ? TX_MAY_KEEP : 0u);
-}
-
-/* Unless the moves commit, `home` is `host`. Unless values travel, that is the last party. */
-static void add_moves(struct coordinator *coordinator, const struct survey *found, bool commits, uint32_t host,
-                      uint32_t home)
-{
-    uint32_t places[FRONT_GROUPS_MAX];
-    uint32_t count = descending(coordinator, places);
-    bool travels = found->travels;
-    for (uint32_t i = 0; travels && i < count; i++) {
-        if (places[i] != host)
-            add(coordinator, places[i], lending(coordinator, found, places[i]));
-        else if (i < count - 1)
-            add(coordinator, host, TX_LEND | TX_KEEPS);
+    if (coordinator->loans != NULL) {
+        coordinator->loans->place_count = descending(coordinator, coordinator->loans->places);
+        return loans_start(coordinator, commits, home);
     }
-    if (travels)
-        add(coordinator, host, TX_HOST);
-    for (uint32_t i = 0; i < count; i++)
-        if (places[i] != host)
-            add(coordinator, places[i], (travels ? TX_RETURN : 0u) | (commits && places[i] != home ? TX_PREPARE : 0u));
-    if (home != host)
-        add(coordinator, host, TX_PREPARE);
+    uint32_t places[FRONT_GROUPS_MAX], last = last_party(coordinator);
+    for (uint32_t i = 0, count = descending(coordinator, places); i < count; i++)
+        if (places[i] != last || home != last)
+            add(coordinator, places[i], commits && places[i] != home ? TX_PREPARE : 0u);
     if (coordinator->checks_pieces)
         add(coordinator, home, 0);
-    if (commits || !travels)
-        add(coordinator, home, commits ? TX_DECIDE : 0);
-}
-
-static const char *plan_moves(struct coordinator *coordinator, const struct survey *found, bool commits, uint32_t host,
-                              uint32_t home)
-{
-    if (coordinator->loans == NULL) {
-        add_moves(coordinator, found, commits, host, home);
-        return NULL;
-    }
-    coordinator->loans->place_count = descending(coordinator, coordinator->loans->places);
-    return loans_start(coordinator, commits, home);
+    add(coordinator, home, commits ? TX_DECIDE : 0);
+    return NULL;
 }
 
 const char *plan_commands(struct coordinator *coordinator, struct span commands, struct span watched)
@@ -430,24 +341,19 @@ const char *plan_commands(struct coordinator *coordinator, struct span commands,
         error = plan_involve(coordinator, 0);
     if (error != NULL)
         return error;
-    bool lends = found.travels && loans_suit(coordinator, commands);
-    if (lends && loans_reach(coordinator, commands) < commands.size) {
-        if (coordinator->whole.size > 0)
-            return stages_begin(coordinator, commands, watched);
-        lends = false;
-    }
-    uint32_t host = found.travels ? host_party(coordinator) : last_party(coordinator);
+    if (found.travels && loans_reach(coordinator, commands) < commands.size)
+        return stages_begin(coordinator, commands, watched);
+    uint32_t last = last_party(coordinator);
     bool whole = coordinator->depth == 0;
-    uint32_t home = coordinator_has_token(coordinator) ? home_of_token(coordinator, commands, &found, host) : host;
-    if (home != host && found.wraps)
+    uint32_t home = coordinator_has_token(coordinator) ? home_of_token(coordinator, commands, &found, last) : last;
+    if (home != last && found.wraps)
         return "CROSSGROUP under ONCE, a transaction with GUARD cannot watch a key of a group that is older than those "
                "of its commands; nothing was executed";
-    if ((lends && !loans_create(coordinator, commands)) ||
-        !deal(coordinator, commands, watched, found.travels && !lends ? &coordinator->parties[host] : NULL) ||
+    if ((found.travels && !loans_create(coordinator, commands)) || !deal(coordinator, commands, watched) ||
         (coordinator_has_token(coordinator) &&
          !once_identify(coordinator, commands, commands_span(coordinator, &found), home)))
         return no_memory;
-    error = plan_moves(coordinator, &found, whole, host, home);
+    error = plan_moves(coordinator, whole, home);
     if (coordinator->id.node == 0)
         coordinator->home = whole ? home : coordinator->moves[0].party;
     return error;
@@ -468,17 +374,16 @@ const char *plan_stage(struct coordinator *coordinator, struct span commands, st
                                 : last;
     const struct stages *stages = &coordinator->stages;
     struct span later = span_from(buffer_span(&stages->commands), stages->end);
-    bool locks = stages->has_loans && first && !stages->holds_shards && later.size > 0;
-    bool lends = locks || (found.travels && (stages->has_loans || coordinator->lessons.drive.drives) &&
-                           loans_suit(coordinator, commands));
-    if ((lends && !loans_create(coordinator, found.travels ? commands : (struct span){0})) ||
-        (locks && !loans_lock(coordinator, later)) ||
-        !deal(coordinator, commands, watched, found.travels && !lends ? &coordinator->parties[last] : NULL) ||
+    bool locks = stages->locks_ahead && first && !stages->holds_shards && later.size > 0;
+    /* The stage was cut by the commands that a guard has refused, too. */
+    struct span travelling = stages->kind == STAGE_KEYS ? stages_present_commands(stages) : commands;
+    if (((locks || found.travels) && !loans_create(coordinator, found.travels ? travelling : (struct span){0})) ||
+        (locks && !loans_lock(coordinator, later)) || !deal(coordinator, commands, watched) ||
         (first && has_token &&
          !once_identify(coordinator, buffer_span(&coordinator->stages.commands), commands_span(coordinator, &found),
                         coordinator->home)))
         return no_memory;
-    return plan_moves(coordinator, &found, commits, last, commits ? coordinator->home : last);
+    return plan_moves(coordinator, commits, commits ? coordinator->home : last);
 }
 
 const char *plan_enlist(struct coordinator *coordinator, uint32_t outsider)

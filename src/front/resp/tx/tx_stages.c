@@ -14,6 +14,7 @@
  * In a job whose scripts the front drives, each script has stages of its own (drive/drive.h). */
 #include "front/resp/tx/tx_loans.h"
 #include "service/kv/once/kv_once.h"
+#include "upgrade/front_loans.h"
 
 static const char no_memory[] = "OOM no memory left to hold the request";
 
@@ -128,11 +129,6 @@ static bool take_checks(struct coordinator *coordinator, struct span answers)
 
 /* ---- stages ---- */
 
-static struct span present_commands(const struct stages *stages)
-{
-    return span_of(stages->commands.data + stages->begin, stages->end - stages->begin);
-}
-
 /* Appends those that have keys of their own, or none at all, as they are to be executed. */
 static bool strip(const struct coordinator *coordinator, struct span commands, struct buffer *out)
 {
@@ -148,7 +144,7 @@ static bool strip(const struct coordinator *coordinator, struct span commands, s
 static struct command present_script(const struct stages *stages)
 {
     struct command command = {0};
-    (void)command_open(present_commands(stages), &command);
+    (void)command_open(stages_present_commands(stages), &command);
     return command_innermost(command);
 }
 
@@ -189,15 +185,15 @@ static const char *plan_next_commands(struct coordinator *coordinator, struct sp
     struct buffer stripped = {.heap = coordinator->front->heap};
     bool drives = coordinator->lessons.drive.drives;
     advance(coordinator);
-    if ((stages->has_loans || drives) && stages->kind == STAGE_KEYS)
-        stages->end = stages->begin + loans_reach(coordinator, present_commands(stages));
+    if (stages->kind == STAGE_KEYS)
+        stages->end = stages->begin + loans_reach(coordinator, stages_present_commands(stages));
     bool commits = stages->end == stages->commands.size && !stages->guarded && !coordinator_has_token(coordinator) &&
                    !adds_libraries(coordinator) && !drives;
     plan_clear(coordinator);
     if (stages->kind == STAGE_SCRIPT)
         return drive_begin_script(coordinator, present_script(stages), watched);
-    bool whole = stages->kind == STAGE_ALL_GROUPS ? whole_deal(coordinator, present_commands(stages))
-                                                  : strip(coordinator, present_commands(stages), &stripped);
+    bool whole = stages->kind == STAGE_ALL_GROUPS ? whole_deal(coordinator, stages_present_commands(stages))
+                                                  : strip(coordinator, stages_present_commands(stages), &stripped);
     for (uint32_t i = 0; i < coordinator->party_count; i++)
         coordinator->parties[i].involved = commits || (stages->begin == 0 && !drives) || stripped.size == 0;
     drive_renew(coordinator);
@@ -236,7 +232,7 @@ const char *stages_begin(struct coordinator *coordinator, struct span commands, 
     const char *error = find_parties(coordinator);
     if (error != NULL)
         return error;
-    stages->has_loans = !coordinator->lessons.drive.drives && loans_suit(coordinator, commands);
+    stages->locks_ahead = !coordinator->lessons.drive.drives && !upgrade_needs_dumps(coordinator, commands);
     return (drive_locks_first(coordinator) ? drive_plan_locks : plan_next_commands)(coordinator, watched);
 }
 
@@ -244,7 +240,7 @@ const char *stages_begin(struct coordinator *coordinator, struct span commands, 
 static bool take_answers(struct coordinator *coordinator, struct span answers)
 {
     struct stages *stages = &coordinator->stages;
-    struct span rest = present_commands(stages);
+    struct span rest = stages_present_commands(stages);
     for (struct command command; command_next(&rest, &command); stages->answer_count++) {
         struct span refusal = known_refusal(coordinator, command);
         struct span answer = refusal.size > 0 ? refusal : resp_next(&answers);
@@ -259,7 +255,7 @@ static bool take_stage(struct coordinator *coordinator)
     struct buffer joined = {.heap = coordinator->front->heap};
     enum stage_kind kind = coordinator->stages.kind;
     if (kind == STAGE_ALL_GROUPS)
-        whole_join(coordinator, present_commands(&coordinator->stages), &joined);
+        whole_join(coordinator, stages_present_commands(&coordinator->stages), &joined);
     else
         cut_join_all(coordinator, &joined);
     bool whole = (kind == STAGE_CHECKS ? take_checks : take_answers)(coordinator, buffer_span(&joined));

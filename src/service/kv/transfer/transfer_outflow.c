@@ -11,7 +11,7 @@
 #include "service/kv/lock/kv_lock.h"
 #include "service/kv/shard/kv_slots.h"
 #include "service/kv/transfer/transfer_internal.h"
-#include "service/kv/upgrade/upgrade_frames.h"
+#include "upgrade/service_frames.h"
 
 enum { STEP_KEYS = 4096, DUE_HEAD_SIZE = 3, OWN_ENTRY_BYTES = 256 /* about */ };
 

@@ -59,8 +59,8 @@ enum tx_step_flag {
 
     /* From LEVEL_SHARDS on: */
     TX_QUEUES = 1 << 8,     /* it waits until the group's last part that had this flag has ended */
-    TX_MAY_KEEP = 1 << 9,   /* with TX_LEND: rather than lend a long queue whole, it fails with TX_ERROR_KEEPS */
-    TX_KEEPS = 1 << 10,     /* of a host that is not the last group. With TX_LEND, the keys are only locked */
+    TX_MAY_KEEP = 1 << 9,   /* see tx_loan_words.h. Without loans: a long queue is refused with TX_ERROR_KEEPS */
+    TX_KEEPS = 1 << 10,     /* only from release 1.0: of a host that is not the last group. TX_LEND then only locks */
     TX_EXCLUSIVE = 1 << 12, /* the part holds the whole group. A step may then consist of commands for all groups */
     TX_GUARDED = 1 << 13,   /* readers wait as if the part were prepared, since its front is about to check tokens */
     TX_MAY_WANT = 1 << 14,  /* a host may name what it needs more. So with TX_LEND, a queue may be an excerpt */

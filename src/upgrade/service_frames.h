@@ -1,7 +1,7 @@
 /* What a giver writes while its receiver may be of release 1.0. A group reaches a level only after `default`, and so
- * when all nodes speak it. This folder goes when LEVEL_SERVED_MIN rises; old frames must be read for ever. */
-#ifndef LOCKSTEP_SERVICE_KV_UPGRADE_UPGRADE_FRAMES_H
-#define LOCKSTEP_SERVICE_KV_UPGRADE_UPGRADE_FRAMES_H
+ * when all nodes speak it. Old frames must be read for ever. */
+#ifndef LOCKSTEP_UPGRADE_SERVICE_FRAMES_H
+#define LOCKSTEP_UPGRADE_SERVICE_FRAMES_H
 
 #include "service/kv/transfer/transfer_internal.h"
 
