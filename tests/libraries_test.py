@@ -40,7 +40,10 @@ return job
 
 
 def output(*command, given=""):
-    run = subprocess.run(list(map(str, command)), input=given, capture_output=True, text=True, timeout=120)
+    try:
+        run = subprocess.run(list(map(str, command)), input=given, capture_output=True, text=True, timeout=120)
+    except subprocess.TimeoutExpired as error:
+        raise AssertionError(f"{command[0]} has not ended; it printed: {error.stdout!r} {error.stderr!r}") from None
     assert run.returncode == 0, run.stdout + run.stderr
     return run.stdout
 

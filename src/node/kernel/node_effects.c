@@ -14,6 +14,7 @@
 #include "node/kernel/node_merge.h"
 #include "node/kernel/node_parts.h"
 #include "node/kernel/node_peer.h"
+#include "storage/wal_cold.h"
 
 /* A held item: u64 position, u8 kind, u8 zero[3], u32 receivers or count, u32 size, then receivers (u32 each) and the
  * sealed message; or the reply's fields and text. */
@@ -61,6 +62,14 @@ static bool fetched_too_fast(const struct member *member, const struct effect_se
            peer->large_bytes > 0 && peer->large_bytes + size > FETCHED_BYTES_MAX;
 }
 
+/* A leader offers a member that does not answer the same records at each heartbeat. Once they are old, each of them may
+ * take a read of the disk, for which the whole node waits. */
+static bool reads_in_vain(const struct member *member, const struct effect_send *send)
+{
+    return send->records_first != 0 && node_misses_all(member->node, send->to, send->to_count) &&
+           wal_is_cold(member->node->wal, member->spec->group, send->records_first);
+}
+
 /* Lays out and seals the message of that kind: in node->message, or in a blob of its own if it is large. Empty when
  * memory or the log fails (then it is lost). */
 static struct span seal(struct member *member, enum header_kind to_whom, const struct effect_send *send,
@@ -77,6 +86,8 @@ static struct span seal(struct member *member, enum header_kind to_whom, const s
     size_t size = HEADER_SIZE + send->head.size + send->tail.size + records + proof;
     uint8_t *out;
     *blob = NULL;
+    if (reads_in_vain(member, send))
+        return (struct span){0};
     if (size > NODE_FRAME_SIZE_MAX) {
         if (send->after == 0 && node_drops_for_all(node, send->to, send->to_count, size))
             return (struct span){0};

@@ -13,6 +13,7 @@
 #include "base/array.h"
 #include "base/crc32c.h"
 #include "base/panic.h"
+#include "base/time.h"
 #include "node/kernel/node_assembly.h"
 #include "node/kernel/node_parts.h"
 #include "node/kernel/node_peer.h"
@@ -275,6 +276,18 @@ bool node_drops_for_all(struct node *node, const uint32_t *to, uint32_t count, s
     for (uint32_t i = 0; i < count; i++) {
         struct peer *peer = node_peer_of(node, to[i]);
         ++*(peer->connected ? &peer->dropped : &peer->contact.unsent);
+    }
+    return true;
+}
+
+bool node_misses_all(const struct node *node, const uint32_t *to, uint32_t count)
+{
+    enum { SILENT_S = 3 }; /* nodes ask each other for the time every second */
+    for (uint32_t i = 0; i < count; i++) {
+        const struct peer *peer = node_peer_of(node, to[i]);
+        if (peer == NULL || peer_is_dormant(peer) ||
+            (peer->connected && node->now_ns - peer->last_heard_ns < SILENT_S * NS_PER_S))
+            return false;
     }
     return true;
 }

@@ -8,6 +8,9 @@
  * as dropped for each of them. */
 bool node_drops_for_all(struct node *node, const uint32_t *to, uint32_t count, size_t size);
 
+/* True if each of these nodes is down or has been silent for seconds. */
+bool node_misses_all(const struct node *node, const uint32_t *to, uint32_t count);
+
 /* True while a message that leaves in fragments has not left completely for some node. */
 bool node_sends_large(const struct node *node);
 
