@@ -26,6 +26,7 @@ import traceback
 from advice_pbft import PBFT_CASES
 from advice_ports import PORT_CASES
 from advice_site import PATIENCE_S, Site, followed
+from cold_upgrade_test import unpacked
 from support.program import PROGRAM
 from support.resp import Client, ask, talk
 from support.rot import falsify_log, flip
@@ -185,6 +186,21 @@ def a_service_loses_its_majority(site):
     lose_majority(site, 3)
     hint = re.search(r"lockstep up .*", (site[3].folder / "log").read_text())
     assert shlex.split(hint[0])[3] == f"{site[3].data}/recovered", hint
+
+
+@case
+def a_stored_prefix_hides_keys(site):
+    """Release 1.0 wrote the sample: `app:` under Paxos, and a younger group for `app:cache:` within it."""
+    one, = site.prepare(1)
+    with unpacked("nested-11.tar.xz", "raft") as root:
+        shutil.copytree(f"{root}/data/node-1", one.data, dirs_exist_ok=True)
+    one.start()
+    site.store()
+    site.await_only("hidden-keys")
+    read = "MGET", "app:1", "app:cache:1", "app:cache:2"
+    assert ask(one.port, *read) == ["outer", None, "inner"]
+    site.follow("hidden-keys", "group cache may be deleted")
+    until("the hidden key is back", lambda: ask(one.port, *read) == ["outer", "hidden", None], PATIENCE_S)
 
 
 @case

@@ -87,7 +87,7 @@ struct figure_table {
     struct { as_durations read, write; } latency;
 
     /* Its groups. Those of services have the second paragraph too. */
-    as_text service; as_id source, last_leader, highest_id; as_list member_ids, planned_ids, leaving_ids;
+    as_text service; as_id source, last_leader, highest_id, hidden_by; as_list member_ids, planned_ids, leaving_ids;
     as_count term, instance, k, asked_k, members, commit, applied, last, lag, checkpoint_index, items;
     as_count stored_position, first_position, pending_updates, pending_reads;
     as_ms lag_ms, time_ahead_ms; as_bytes bytes_max, own_bytes_max;

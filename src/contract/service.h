@@ -139,6 +139,7 @@ struct service_figures {
     uint64_t expired;          /* keys removed because their time was over */
     uint64_t changes;          /* commands that changed keys since the last checkpoint */
     uint64_t discarded, freed; /* large values and flushed databases that are freed piece by piece, and that were */
+    uint32_t hidden_by;        /* a group whose prefix hides keys of this one, or 0 */
     struct service_commands commands;
     struct database_figures databases[SERVICE_DATABASES_MAX];
 };

@@ -204,6 +204,17 @@ def upgraded(folder):
     pack(folder, "upgraded-11.tar.xz")
 
 
+def nested(folder):
+    with Nodes(f"{folder}/raft", "raft", 10) as nodes:
+        os.mkdir(nodes.root)
+        nodes.start([1])
+        for command in ("GROUP.CREATE app PROTOCOL paxos PREFIX app:", "MSET app:1 outer app:cache:1 hidden",
+                        "GROUP.CREATE cache PROTOCOL raft PREFIX app:cache:", "SET app:cache:2 inner"):
+            until(command, lambda command=command: ask(PORT, *command.split()) == "OK")
+        nodes.kill([1])
+    pack(folder, "nested-11.tar.xz")
+
+
 def backup_1(folder):
     """Two saves into one file, while `first` and then `order:second` count up. The second follows the tenth count."""
     def count():
@@ -279,7 +290,8 @@ def logs(folder):
     text.write_bytes(subprocess.check_output([program, "--answer"], input=text.read_bytes()))
 
 
-SAMPLES = {each.__name__: each for each in (tails, splits, busy, upgraded, backup_1, twice, large, site, library, logs)}
+SAMPLES = {each.__name__: each
+           for each in (tails, splits, busy, upgraded, nested, backup_1, twice, large, site, library, logs)}
 
 if __name__ == "__main__":
     if len(sys.argv) != 3 or sys.argv[1] not in SAMPLES:

@@ -341,6 +341,7 @@ static void kv_figures(const void *self, struct service_figures *out)
     *out = kv->figures;
     out->discarded = kv->pool.discarded;
     out->scripts = kv_script_count(kv);
+    out->hidden_by = kv->shard.others.hidden_by;
     kv_wait_count_keys(kv, out);
     for (uint32_t db = 0; db < KV_DATABASES; db++)
         out->databases[db] = kv_shard_count_keys(kv, db);

@@ -40,6 +40,7 @@
     X(NO_VOTE, "no-vote", "warning")                                                                                   \
     X(DEGRADED, "degraded", "warning")                                                                                 \
     X(FAILURE_DOMAIN, "failure-domain", "warning")                                                                     \
+    X(HIDDEN_KEYS, "hidden-keys", "warning")                                                                           \
     X(LONG_TRANSACTION, "long-transaction", "warning")                                                                 \
     X(UNCONFIRMED_TRANSACTION, "unconfirmed-transaction", "warning")                                                   \
     X(ROUTE_STUCK, "route-stuck", "warning")                                                                           \

@@ -1,4 +1,4 @@
-/* Findings about groups that cannot serve (findings.h). Groups with the same problem share one finding. */
+/* Findings about groups that cannot serve their keys (findings.h). Groups with the same problem share one finding. */
 #include <string.h>
 
 #include "tools/watch/quorums.h"
@@ -381,6 +381,26 @@ static void look_at_pause(const struct exam *exam, const json_t *node)
     step_redis(advice, node, "CLIENT UNPAUSE");
 }
 
+static void look_for_hidden_keys(const struct exam *exam, const json_t *group)
+{
+    FOR_EACH (node, exam->nodes) {
+        uint32_t number = figure_id(group_at(node, group), .hidden_by);
+        const json_t *inner = number != 0 ? figure_find(exam->groups, .group, number) : NULL;
+        if (inner == NULL)
+            continue;
+        const char *name = figure_text(inner, .name);
+        struct advice advice = {
+            exam,
+            finding_add(exam, FINDING_HIDDEN_KEYS, 0,
+                        "the group %s has keys that no command shows, because the group %s took their prefix\n"
+                        "Copy the keys of %s to another prefix, and drop that group. The hidden keys then return.",
+                        figure_text(group, .name), name, name)};
+        remedy_begin(advice, "If all data that is still in the group %s may be deleted", name);
+        step_redis(advice, node, phrase_of("GROUP.DROP %s", shell_word(name).text).text);
+        return;
+    }
+}
+
 bool cluster_is_unformed(const json_t *nodes)
 {
     FOR_EACH (node, nodes)
@@ -403,6 +423,8 @@ void findings_of_groups(const struct exam *exam)
         return;
     }
     look_at_quorums(exam);
+    FOR_EACH (group, exam->groups)
+        look_for_hidden_keys(exam, group);
     FOR_EACH (node, exam->nodes) {
         look_at_keys(exam, figure_id(node, .node));
         look_at_service(exam, node);

@@ -176,6 +176,10 @@ static void group_json(const struct front *front, uint32_t group, const struct n
     figure_put(out, .checkpoint_index, status->checkpoint_index);
     figure_put(out, .items, status->items);
     figure_put(out, .bytes, status->bytes_used);
+    struct service_figures figures;
+    if (group != 0 && !status->spec->is_shard && node_service_figures(front->node, group, &figures) &&
+        figures.hidden_by != 0)
+        figure_put(out, .hidden_by, figures.hidden_by);
     shares_json(front, group, out);
     figure_put(out, .pending_updates, status->pending_updates);
     figure_put(out, .pending_reads, status->pending_reads);

@@ -24,7 +24,7 @@ void kv_claims_load(struct kv *kv)
     for (struct item claim; items_next(&cursor, &claim) && claim.value.size == CLAIM_SIZE;) {
         others->newest = load_u32(claim.value.data) > others->newest ? load_u32(claim.value.data) : others->newest;
         others->digest = hash_mix(others->digest + 1, load_u32(claim.value.data)) >> 1;
-        others->hide_keys |= claim.value.data[4] != 0;
+        others->hidden_by = claim.value.data[4] != 0 ? load_u32(claim.value.data) : others->hidden_by;
         others->take_all |= claim.key.size == 0;
     }
     if (directory != NULL && directory->prefix_count > 0)

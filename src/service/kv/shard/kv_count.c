@@ -6,7 +6,7 @@ bool kv_shard_shows(const struct kv_call *call, struct span key)
 {
     const struct kv_shard *shard = &call->kv->shard;
     if (call->scope == NULL)
-        return !kv_shard_hides(shard, key) && !(shard->others.hide_keys && kv_key_is_claimed(call->kv, key));
+        return !kv_shard_hides(shard, key) && !(shard->others.hidden_by != 0 && kv_key_is_claimed(call->kv, key));
     const struct shard_area *area = &call->scope->area;
     struct key_prefix prefix = key_prefix_of(area->prefix);
     uint32_t slot = slot_of_key(key);
@@ -81,7 +81,7 @@ static struct shard_area divided_slots(const struct kv_shard *shard, struct shar
 struct database_figures kv_shard_count_shown(const struct kv_call *call, uint32_t db)
 {
     const struct kv *kv = call->kv;
-    if (kv->shard.others.hide_keys) {
+    if (kv->shard.others.hidden_by != 0) {
         struct slot_figures sum = {kv->databases[db]->table->count, kv->databases[db]->deadlines.count, 0};
         sift(call, db, (struct shard_area){.end_slot = SLOT_COUNT}, &sum);
         return figures_of(kv, db, sum);

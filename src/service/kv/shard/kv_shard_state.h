@@ -36,10 +36,10 @@ struct kv_split {
 /* What is at hand of the claims of groups with a prefix (kv_claims.h). */
 struct kv_claims {
     bool exist;
-    bool hide_keys;  /* some of which are still stored here */
-    bool take_all;   /* this group is closed */
-    uint32_t newest; /* the highest number of such a group */
-    uint64_t digest; /* of the numbers in the row */
+    bool take_all;      /* this group is closed */
+    uint32_t newest;    /* the highest number of such a group */
+    uint32_t hidden_by; /* one of them whose prefix covers keys that are still stored here, or 0 */
+    uint64_t digest;    /* of the numbers in the row */
 };
 
 struct kv_shard {
