@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lab/explore/explore_internal.h"
+#include "base/sorted.h"
 
 enum { ALTERNATES_MAX = 200000, ALTERNATES_ALL = 4 };
 
@@ -98,14 +99,8 @@ static int by_node(const void *a, const void *b)
 /* The first of the node's alternates in the sorted list, or where it would be. */
 static uint64_t first_of(const struct alternate *list, uint64_t count, uint32_t node)
 {
-    uint64_t low = 0, high = count;
-    while (low < high) {
-        uint64_t middle = (low + high) / 2;
-        if (list[middle].node < node)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    uint64_t low = 0;
+    sorted_search(low, count, list[middle].node < node);
     return low;
 }
 

@@ -2,6 +2,7 @@
 #include "access/known_group.h"
 
 #include "access/access.h"
+#include "base/sorted.h"
 #include "node/capabilities.h"
 #include "node/node_shards.h"
 
@@ -19,14 +20,8 @@ static void forget_unhosted(struct access *access)
 /* Or where it would stand. */
 static uint32_t place_of(const struct known_groups *known, uint32_t group)
 {
-    uint32_t low = 0, high = 1 + known->other_count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (known->list[middle].number < group)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    uint32_t low = 0;
+    sorted_search(low, 1 + known->other_count, known->list[middle].number < group);
     return low;
 }
 

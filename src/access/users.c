@@ -4,18 +4,13 @@
 #include <stdio.h>
 
 #include "access/access.h"
+#include "base/sorted.h"
 #include "service/users/user_roles.h"
 
 uint32_t users_place_of(const struct users *users, struct span name)
 {
-    uint32_t low = 0, high = users->count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (span_compare(users->list[middle]->name, name) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    uint32_t low = 0;
+    sorted_search(low, users->count, span_compare(users->list[middle]->name, name) < 0);
     return low;
 }
 

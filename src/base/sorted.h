@@ -1,4 +1,4 @@
-/* Short lists that are kept in order. This needs no library, so cores may use it. Long lists are sorted by qsort. */
+/* Lists that are kept in order. This needs no library, so cores may use it. Long lists are sorted by qsort. */
 #ifndef LOCKSTEP_BASE_SORTED_H
 #define LOCKSTEP_BASE_SORTED_H
 
@@ -24,6 +24,23 @@
             (list)[sorted_place] = listed;                                                                             \
         }                                                                                                              \
         (list)[sorted_place] = added;                                                                                  \
+    } while (0)
+
+/* A binary search. It raises the variable `low` to the first place below `end` for which the expression `is_before` is
+ * false, or to `end`. That expression names a place as `middle`, and is true for all places before some point.
+ *
+ *     uint32_t low = 0;
+ *     sorted_search(low, count, rows[middle].group < group);
+ */
+#define sorted_search(low, end, is_before)                                                                             \
+    do {                                                                                                               \
+        for (typeof(low) sorted_end = (end); (low) < sorted_end;) {                                                    \
+            const typeof(low) middle = (low) + (sorted_end - (low)) / 2;                                               \
+            if (is_before)                                                                                             \
+                (low) = middle + 1;                                                                                    \
+            else                                                                                                       \
+                sorted_end = middle;                                                                                   \
+        }                                                                                                              \
     } while (0)
 
 #endif

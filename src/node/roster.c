@@ -208,14 +208,8 @@ bool roster_decode(struct span *rest, struct roster *out)
 
 uint32_t followers_replica_place(const struct followers *followers, uint32_t node)
 {
-    uint32_t low = 0, high = followers->replica_count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (followers->replicas[middle].node < node)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    uint32_t low = 0;
+    sorted_search(low, followers->replica_count, followers->replicas[middle].node < node);
     return low;
 }
 

@@ -49,13 +49,7 @@ struct placement_node *placement_node_of(const struct placement_cluster *cluster
 
 struct placement_group *placement_group_of(const struct placement_cluster *cluster, uint32_t number)
 {
-    uint32_t low = 0, high = cluster->group_count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (cluster->groups[middle].number < number)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    uint32_t low = 0;
+    sorted_search(low, cluster->group_count, cluster->groups[middle].number < number);
     return low < cluster->group_count && cluster->groups[low].number == number ? &cluster->groups[low] : NULL;
 }

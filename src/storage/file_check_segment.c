@@ -8,6 +8,7 @@
  * write: recovery takes anything but zeros there for damage, so that block is compared with the segment's image. */
 #include "base/crc32c.h"
 #include "base/error.h"
+#include "base/sorted.h"
 #include "storage/file_check.h"
 #include "storage/wal_internal.h"
 
@@ -270,13 +271,7 @@ void wal_segment_close(struct wal *wal, uint32_t number)
 uint64_t wal_position_behind(const struct wal *wal, uint32_t group, uint32_t number)
 {
     const struct wal_group *found = wal_group_find(wal, group);
-    uint64_t low = found != NULL ? found->first : 0, high = found != NULL ? found->next : 0;
-    while (low < high) {
-        uint64_t middle = low + (high - low) / 2;
-        if (wal_index_at(found, middle)->segment <= number)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    uint64_t low = found != NULL ? found->first : 0;
+    sorted_search(low, found != NULL ? found->next : 0, wal_index_at(found, middle)->segment <= number);
     return low;
 }

@@ -2,19 +2,14 @@
  * in the order of their ids, so that walking them is repeatable. */
 #include "base/array.h"
 #include "base/panic.h"
+#include "base/sorted.h"
 #include "storage/wal_internal.h"
 
 /* Place of the group in the table, or where it would be inserted. */
 static size_t group_place(const struct wal *wal, uint32_t group)
 {
-    size_t low = 0, high = wal->group_count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (wal->groups[middle]->group < group)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    size_t low = 0;
+    sorted_search(low, wal->group_count, wal->groups[middle]->group < group);
     return low;
 }
 

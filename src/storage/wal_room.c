@@ -13,6 +13,7 @@
  * The log grows until its groups have checkpoints that make the oldest records superfluous. Whole segments are what the
  * disk gets back, so it is they that are counted, not the bytes of records: a small write takes a block. */
 #include "base/error.h"
+#include "base/sorted.h"
 #include "storage/wal_internal.h"
 
 /* ---- room ---- */
@@ -61,14 +62,8 @@ bool wal_is_short(const struct wal *wal)
 
 static uint64_t first_position_from(const struct wal_group *group, uint32_t segment)
 {
-    uint64_t low = group->first, high = group->next;
-    while (low < high) {
-        uint64_t middle = low + (high - low) / 2;
-        if (wal_index_at(group, middle)->segment < segment)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    uint64_t low = group->first;
+    sorted_search(low, group->next, wal_index_at(group, middle)->segment < segment);
     return low;
 }
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/check/object/object_internal.h"
+#include "base/sorted.h"
 
 /* Ids, where the table of interned bytes holds them: it aligns nothing, so they are copied out. */
 struct state {
@@ -73,14 +74,8 @@ static bool answered(const struct history_operation *operation)
 
 static uint32_t set_place(struct state state, uint32_t id, bool *there)
 {
-    uint32_t low = 0, high = state.count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (id_at(state, middle) < id)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    uint32_t low = 0;
+    sorted_search(low, state.count, id_at(state, middle) < id);
     *there = low < state.count && id_at(state, low) == id;
     return low;
 }

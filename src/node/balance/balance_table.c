@@ -3,6 +3,7 @@
 
 #include "base/array.h"
 #include "base/crc32c.h"
+#include "base/sorted.h"
 #include "node/balance/balance_internal.h"
 #include "node/balance/balance_rules.h"
 
@@ -100,14 +101,8 @@ static struct group_figures group_row(const uint8_t *bytes)
 
 static struct group_figures *find_group(struct group_figures *rows, uint32_t count, uint32_t group)
 {
-    uint32_t low = 0, high = count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (rows[middle].group < group)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    uint32_t low = 0;
+    sorted_search(low, count, rows[middle].group < group);
     return low < count && rows[low].group == group ? &rows[low] : NULL;
 }
 
@@ -165,14 +160,8 @@ void balance_hears_table(struct node *node, const struct balance_rows *table)
 struct watch *balance_watch(struct node *node, uint32_t group)
 {
     struct balance *balance = balance_of(node);
-    uint32_t low = 0, high = balance->watch_count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (balance->watches[middle].group < group)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    uint32_t low = 0;
+    sorted_search(low, balance->watch_count, balance->watches[middle].group < group);
     if (low < balance->watch_count && balance->watches[low].group == group)
         return &balance->watches[low];
     if (array_push(node->heap, &balance->watches, &balance->watch_count, &balance->watch_capacity) == NULL)

@@ -4,6 +4,7 @@
  * of keys would therefore miss keys or count them twice. So each node keeps a *census*, whose ranges cover every slot
  * once. It takes a number from the table only when the reported slots add up to the listed ones. */
 #include "base/array.h"
+#include "base/sorted.h"
 #include "node/balance/balance_internal.h"
 #include "node/node_totals.h"
 #include "service/directory/directory_transfers.h"
@@ -57,14 +58,8 @@ static struct census_row *current_row(const struct node *node, uint32_t group)
 {
     const struct census *census = &balance_of(node)->census;
     const struct directory_shard *shard = directory_shard_of(&node->directory, group);
-    uint32_t low = 0, high = census->count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (census->rows[middle].group < group)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    uint32_t low = 0;
+    sorted_search(low, census->count, census->rows[middle].group < group);
     struct census_row *row = low < census->count && census->rows[low].group == group ? &census->rows[low] : NULL;
     bool is_current = row != NULL && shard != NULL && row->first_slot == shard->first_slot &&
                       row->end_slot == shard->end_slot;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/panic.h"
+#include "base/sorted.h"
 #include "base/time.h"
 #include "node/kernel/node_ahead.h"
 #include "node/kernel/node_assembly.h"
@@ -36,14 +37,8 @@ struct member *node_member_of(const struct node *node, uint32_t group)
 
 uint32_t node_remote_place(const struct node *node, uint32_t group)
 {
-    uint32_t low = 0, high = node->remote_count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (node->remotes[middle]->spec->group < group)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    uint32_t low = 0;
+    sorted_search(low, node->remote_count, node->remotes[middle]->spec->group < group);
     return low;
 }
 

@@ -4,6 +4,7 @@
  *   u64 mark, u32 count, then for each u32 group, u64 next position, u32 size, roster, chain */
 #include "base/array.h"
 #include "base/panic.h"
+#include "base/sorted.h"
 #include "base/time.h"
 #include "node/succession/succession_internal.h"
 #include "service/directory/directory_shards.h"
@@ -14,14 +15,8 @@ enum { STRANGER_S = 2 };
 /* Or where it would stand. */
 static uint32_t place_of(const struct node *node, uint32_t group)
 {
-    uint32_t low = 0, high = rosters_of(node)->known_count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (rosters_of(node)->known[middle].group < group)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    uint32_t low = 0;
+    sorted_search(low, rosters_of(node)->known_count, rosters_of(node)->known[middle].group < group);
     return low;
 }
 

@@ -4,6 +4,7 @@
  * As a record it is index, position and time of each step, less those of the step before: zigzag, seven bits a byte. */
 #include "base/array.h"
 #include "base/panic.h"
+#include "base/sorted.h"
 #include "base/time.h"
 #include "node/kernel/node_pressure.h"
 #include "node/succession/succession_internal.h"
@@ -25,14 +26,8 @@ void member_trail_add(struct member *member, const struct effect_deliver *delive
 /* Of the first step behind that index. */
 static uint32_t place_after(const struct trail *trail, uint64_t index)
 {
-    uint32_t low = 0, high = trail->count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (trail->steps[middle].index <= index)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    uint32_t low = 0;
+    sorted_search(low, trail->count, trail->steps[middle].index <= index);
     return low;
 }
 

@@ -3,6 +3,7 @@
 
 #include "base/array.h"
 #include "base/error.h"
+#include "base/sorted.h"
 #include "contract/text.h"
 #include "service/directory/directory_bytes.h"
 #include "service/directory/directory_transfers.h"
@@ -179,14 +180,8 @@ const struct directory_group *directory_find(const struct directory *directory, 
 
 const struct directory_group *directory_find_number(const struct directory *directory, uint32_t number)
 {
-    uint32_t low = 0, high = directory->count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (directory->groups[middle].number < number)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    uint32_t low = 0;
+    sorted_search(low, directory->count, directory->groups[middle].number < number);
     return low < directory->count && directory->groups[low].number == number ? &directory->groups[low] : NULL;
 }
 

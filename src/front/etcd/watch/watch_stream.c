@@ -1,5 +1,6 @@
 /* The method Watch: one call with any number of watchers (watch.h). */
 #include "base/array.h"
+#include "base/sorted.h"
 #include "front/etcd/etcd_memory.h"
 #include "front/etcd/watch/watch.h"
 #include "service/names/names_request.h"
@@ -14,14 +15,8 @@ enum { FIELD_ID = 2, FIELD_CREATED, FIELD_CANCELED, FIELD_COMPACTED, FIELD_REASO
 /* Or where it would stand. */
 static uint32_t place_of(const struct watch_stream *stream, int64_t id)
 {
-    uint32_t low = 0, high = stream->count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (stream->watchers[middle]->id < id)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    uint32_t low = 0;
+    sorted_search(low, stream->count, stream->watchers[middle]->id < id);
     return low;
 }
 

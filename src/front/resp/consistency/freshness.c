@@ -2,6 +2,7 @@
 #include "front/resp/consistency/freshness.h"
 
 #include "base/array.h"
+#include "base/sorted.h"
 #include "base/time.h"
 #include "front/resp/consistency/consistency_rules.h"
 #include "front/resp/consistency/consistency_state.h"
@@ -33,14 +34,8 @@ int64_t freshness_clock_ns(const struct front *front)
 /* Or where it would stand. */
 static uint32_t place_of(const struct local_reads *reads, uint32_t group)
 {
-    uint32_t low = 0, high = reads->count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (reads->copies[middle].group < group)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    uint32_t low = 0;
+    sorted_search(low, reads->count, reads->copies[middle].group < group);
     return low;
 }
 

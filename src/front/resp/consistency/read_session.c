@@ -1,6 +1,7 @@
 /* The floors of a connection (read_session.h). */
 #include "front/resp/consistency/read_session.h"
 
+#include "base/sorted.h"
 #include "front/resp/consistency/consistency_rules.h"
 #include "front/resp/consistency/consistency_state.h"
 #include "front/resp/core/front_rules.h"
@@ -37,14 +38,8 @@ struct read_session *read_session_of(struct connection *connection)
 /* Or where it would stand. */
 static uint32_t place_of(const struct read_session *session, uint32_t group)
 {
-    uint32_t low = 0, high = session->count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (session->floors[middle].group < group)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    uint32_t low = 0;
+    sorted_search(low, session->count, session->floors[middle].group < group);
     return low;
 }
 

@@ -2,6 +2,7 @@
 #include "protocol/consensus/raft/raft_log.h"
 
 #include "base/panic.h"
+#include "base/sorted.h"
 
 uint64_t raft_log_capacity(uint32_t entries_max)
 {
@@ -20,14 +21,8 @@ void raft_log_init(struct raft_log *log, struct raft_slot *ring, uint64_t capaci
 /* The first ordinal in [head, tail) whose entry ends at or after `index`, or the tail. */
 static uint64_t first_ending_from(const struct raft_log *log, uint64_t index)
 {
-    uint64_t low = log->head, high = log->tail;
-    while (low < high) {
-        uint64_t middle = low + (high - low) / 2;
-        if (raft_slot_last(raft_log_at(log, middle)) < index)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    uint64_t low = log->head;
+    sorted_search(low, log->tail, raft_slot_last(raft_log_at(log, middle)) < index);
     return low;
 }
 

@@ -2,6 +2,7 @@
 #include "protocol/consensus/shared/peers.h"
 
 #include "base/panic.h"
+#include "base/sorted.h"
 #include "protocol/consensus/shared/pacing.h"
 
 static uint32_t flight_max(const struct group_spec *spec)
@@ -66,14 +67,8 @@ struct peer *peers_find(const struct peers *peers, uint32_t node)
 {
     if (node - 1 < peers->count && peers->list[node - 1].node == node) /* ids often count from 1 */
         return &peers->list[node - 1];
-    uint32_t low = 0, high = peers->count;
-    while (low < high) {
-        uint32_t middle = (low + high) / 2;
-        if (peers->list[middle].node < node)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    uint32_t low = 0;
+    sorted_search(low, peers->count, peers->list[middle].node < node);
     return low < peers->count && peers->list[low].node == node ? &peers->list[low] : NULL;
 }
 

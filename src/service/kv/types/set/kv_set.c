@@ -2,6 +2,7 @@
 #include "service/kv/types/set/kv_set.h"
 
 #include "base/panic.h"
+#include "base/sorted.h"
 
 /* ---- ENCODING_INTEGERS ---- */
 
@@ -30,14 +31,8 @@ static int64_t integer_at(struct integers integers, size_t rank)
 
 static bool integers_search(struct integers integers, int64_t number, uint64_t *rank)
 {
-    size_t low = 0, high = integers.count;
-    while (low < high) {
-        size_t middle = (low + high) / 2;
-        if (integer_at(integers, middle) < number)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    size_t low = 0;
+    sorted_search(low, integers.count, integer_at(integers, middle) < number);
     *rank = low;
     return low < integers.count && integer_at(integers, low) == number;
 }
