@@ -378,6 +378,18 @@ static void a_script_ends_although_its_client_has_gone(void **state)
     assert_int_equal(tx_of(fronts[2])->paused_script_bytes, 0);
 }
 
+static void an_endless_script_does_not_outlast_its_client(void **state)
+{
+    (void)state;
+    struct connection *client = connect_to(2);
+    send_to(client, EVAL("call('incr', 'a') while true do call('get', 'b') end") "2 a b");
+    await_pause(client, (int)(node_request_timeout_ns(node_at(2)) / NS_PER_MS) + 10);
+    front_disconnected(fronts[2], client);
+    pass(1000);
+    ask(writer, BOTH "0", "\\*2 :1 :1");
+    assert_int_equal(tx_of(fronts[2])->paused_script_bytes, 0);
+}
+
 static void a_node_that_stops_leaves_nothing_of_its_script(void **state)
 {
     (void)state;
@@ -416,6 +428,7 @@ int main(void)
         SHARDED(scripts_wait_while_those_that_are_paused_fill_their_memory),
         SHARDED(script_kill_ends_only_a_long_script),
         SHARDED(a_script_ends_although_its_client_has_gone),
+        SHARDED(an_endless_script_does_not_outlast_its_client),
         SHARDED(a_node_that_stops_leaves_nothing_of_its_script),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
