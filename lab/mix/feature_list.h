@@ -45,7 +45,8 @@
     FEATURE(isolation) \
     FEATURE(snapshots) \
     FEATURE(founders) \
-    FEATURE(oversized)
+    FEATURE(oversized) \
+    FEATURE(cold)
 /* clang-format on */
 
 #endif

@@ -11,6 +11,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "contract/cold.h"
+
 struct memory_grant {
     uint64_t bytes;   /* that the node has set aside for this group's data */
     uint64_t share;   /* the most that it could ever grant to this group */
@@ -35,6 +37,7 @@ struct service_memory {
     bool checkpoint_given_up; /* set by the service, until the checkpoint is ended */
     uint64_t work;            /* steps of expensive commands (service/kv/limits/kv_meter.h); the node sets it back */
     uint64_t steps;           /* the same with reads, and never set back: the simulator lets them take time */
+    struct service_cache cache;
 };
 
 #endif

@@ -236,6 +236,13 @@ struct node_options {
     uint64_t scrub_rate_bytes;  /* a second; 0: the default */
     uint32_t scrub_slice_bytes; /* of a state that are compared at once; 0: the default */
     uint64_t increment_data_bytes_min; /* a group with less data writes whole checkpoints only; 0: all groups do */
+    /* Values leave the memory while a service uses more than `heap_bytes` (contract/cold.h). The host may change that
+     * figure at any time. */
+    struct node_cache {
+        bool is_bounded;
+        uint32_t value_bytes_min;
+        uint64_t heap_bytes;
+    } cache;
     uint32_t wal_writes_inflight_max;
     int64_t doubt_ns;           /* see event_start */
     int64_t request_timeout_ns; /* a request's deadline */
@@ -572,6 +579,7 @@ struct node_counters {
     uint64_t executed_ahead; /* of `updates` and `reads`: in a job of the crew */
     uint64_t checkpoints, checkpoints_failed, adoptions;
     uint64_t increments, checkpoint_bytes; /* among `checkpoints`; of content in the files of all those */
+    uint64_t cold_reads, reclaimings;      /* of values; how often value files were chosen to be emptied */
     int checkpoint_error;                  /* why the last of checkpoints_failed did */
     uint64_t rejected[REJECT_COUNT];
     int64_t last_sync_ns; /* latency of the last durable write */

@@ -179,7 +179,7 @@ struct node_part {
     void (*restore_begin)(struct restoring *restoring, bool has_checkpoint);
     bool (*restore_record)(struct member *member, const struct wal_found *record);
     bool (*restore_end)(struct member *member);
-    /* A write of a checkpoint has completed. */
+    /* A write of a checkpoint has completed, and the token is without its owner; or one of a value file has. */
     void (*disk_complete)(struct node *node, uint64_t token, int status);
 
     /* ---- What the kernel needs, and one part supplies. ---- */

@@ -25,6 +25,7 @@
     PART(scrub)      /* reads the files back, and compares the members' states */ \
     PART(transfer)   /* moves slots from one shard to another */ \
     PART(repair)     /* revives a shard that has lost its majority */ \
+    PART(cold)       /* keeps the values that services drop from memory */ \
     /* end of the list */
 /* clang-format on */
 

@@ -78,8 +78,8 @@ struct disk {
 };
 
 /* How the host tells of a completion: status 0 or a negative error. The host calls node_disk_complete, which hands the
- * token to wal_complete, checkpoint_complete or inventory_complete. Tokens' high byte says whose: */
-enum { DISK_TOKEN_LOG = 1, DISK_TOKEN_CHECKPOINT = 2, DISK_TOKEN_INVENTORY = 3 };
+ * token to whoever has submitted it. Tokens' high byte says whose: */
+enum { DISK_TOKEN_LOG = 1, DISK_TOKEN_CHECKPOINT = 2, DISK_TOKEN_INVENTORY = 3, DISK_TOKEN_VALUES = 4 };
 static inline uint64_t disk_token(unsigned owner, uint64_t value) { return ((uint64_t)owner << 56) | value; }
 static inline unsigned disk_token_owner(uint64_t token) { return (unsigned)(token >> 56); }
 static inline uint64_t disk_token_value(uint64_t token) { return token & ((UINT64_C(1) << 56) - 1); }

@@ -438,6 +438,16 @@ void host_node_options(struct node_options *out, struct group_spec *first, uint6
     out->wall_ns = clock_wall_ns();
 }
 
+/* In builds for tests, LOCKSTEP_PLANTED_CACHE gives the bytes that a service may use before strings leave the memory. */
+static void plant_cache([[maybe_unused]] struct node_options *node)
+{
+#ifdef LOCKSTEP_ADVERSARY
+    const char *bytes = getenv("LOCKSTEP_PLANTED_CACHE");
+    if (bytes != NULL)
+        node->cache = (struct node_cache){.is_bounded = true, .heap_bytes = strtoull(bytes, NULL, 10)};
+#endif
+}
+
 static void fill_node_options(struct real_host *host, uint64_t identity)
 {
     const struct host_options *options = &host->options;
@@ -482,6 +492,7 @@ static void fill_node_options(struct real_host *host, uint64_t identity)
     node->wal_segment_bytes = segment_bytes(host, node->log_bytes, node->memory_bytes);
     host->spec.tuning.checkpoint_log_bytes = node->log_bytes / 4;
     node->increment_data_bytes_min = 4 << 20; /* a whole checkpoint of less takes some milliseconds */
+    plant_cache(node);
     node->scrub_interval_ns = options->gateway ? 0 : options->scrub_interval_ns;
     node->scrub_rate_bytes = options->scrub_rate_bytes;
     node->request_timeout_ns = options->request_timeout_ns;

@@ -723,7 +723,8 @@ void node_disk_complete(struct node *node, uint64_t token, int status)
         return;
     }
     node_wake_parts(node);
-    for (struct member *member = node->awake; member != NULL; member = member->rest.next)
+    bool of_checkpoint = disk_token_owner(token) == DISK_TOKEN_CHECKPOINT;
+    for (struct member *member = node->awake; of_checkpoint && member != NULL; member = member->rest.next)
         member_checkpoint_complete(member, disk_token_value(token), status);
-    PARTS_CALL(disk_complete, node, disk_token_value(token), status);
+    PARTS_CALL(disk_complete, node, of_checkpoint ? disk_token_value(token) : token, status);
 }

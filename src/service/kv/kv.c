@@ -111,7 +111,9 @@ static void *kv_create(struct heap *heap, const struct group_spec *spec)
     kv->function_of = function_of;
     kv->heap = heap;
     kv->spec = spec;
-    kv->pool.heap = heap;
+    kv->pool = (struct item_pool){.heap = heap, .cold = &kv->cold};
+    kv->cold = (struct kv_cold){.heap = heap, .cache = &kv->memory.cache};
+    list_init(&kv->cold.bodies);
     buffer_init(&kv->read_keys, heap);
     buffer_init(&kv->notices, heap);
     if ((kv->vacancy = kv_table_vacancy(heap)) == NULL)
@@ -284,11 +286,13 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
         out->needs_voice |= kv->voice != NULL || kv_leases_need_view(kv);
 }
 
-/* The voice is for waiters, and for the letters of transactions, whose commands are refused inside another. */
+/* The voice is for waiters, and for the letters of transactions, whose commands are refused inside another. Any
+ * command may need the door of cold values, if only to release an expired one. */
 static bool kv_keeps_quiet(const void *self, const struct command *command)
 {
     const struct kv *kv = self;
-    return kv->waiting.count == 0 && !kv->tx.busy && !tx_concerns(kv, command->op) && command->op != OP_SPLIT_NOW;
+    return kv->waiting.count == 0 && !kv->tx.busy && !tx_concerns(kv, command->op) && command->op != OP_SPLIT_NOW &&
+           kv->memory.cache.places == 0;
 }
 
 static uint64_t digest_bytes(const struct kv *kv, uint64_t digest, struct span bytes)
@@ -303,6 +307,8 @@ static uint64_t digest_entry(struct kv *kv, uint64_t digest, const struct entry 
     digest = hash_mix(digest, (uint64_t)entry_deadline_ms(entry));
     if (kv->typed)
         digest = hash_mix(digest, (uint64_t)entry->use << 16 | (uint64_t)entry->type << 8 | entry->encoding);
+    if (entry_is_stub(entry))
+        return hash_mix(digest, entry_cold_value(entry)->hash);
     if (entry->type == TYPE_STRING)
         return digest_bytes(kv, digest, entry_string(kv, entry));
     struct items row = entry_items(kv, entry);
@@ -370,7 +376,8 @@ static bool kv_tidy(void *self)
 {
     struct kv *kv = self;
     kv_collect(kv, 4 * COLLECT_BYTES);
-    return kv->garbage != NULL || kv->pool.garbage != NULL || index_slots(kv) || kv_compact(kv);
+    return kv->garbage != NULL || kv->pool.garbage != NULL || index_slots(kv) || kv_compact(kv) ||
+           (kv->memory.cache.door != NULL && kv_cool(kv));
 }
 
 const struct service kv_service = {

@@ -90,7 +90,7 @@ static inline uint64_t contents(struct kv *kv, uint32_t databases)
             assert_false(entry->noted);
             bytes += kv_store_charge(kv, entry);
             sum = hash_mix(sum + db, kv_table_hash(table, entry_key(entry)) + (uint64_t)entry_deadline_ms(entry));
-            sum = hash_mix(sum, row.root != NULL ? entry->encoding : kv_table_hash(table, entry_value(entry)));
+            sum = hash_mix(sum, row.root != NULL ? entry->encoding : kv_table_hash(table, entry_string(kv, entry)));
             for (struct item item; items_next(&items, &item);)
                 sum = hash_mix(sum + kv_table_hash(table, item.key), kv_table_hash(table, item.value));
         }

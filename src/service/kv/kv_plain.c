@@ -40,7 +40,7 @@ static bool get(struct kv *kv, const struct spot *spot, struct buffer *reply)
 static bool keeps_shape(const struct kv *kv, const struct spot *spot, size_t value_size)
 {
     const struct entry *entry = spot->block;
-    return entry != NULL && entry->encoding == 0 && entry_value_size(entry) == value_size &&
+    return entry != NULL && entry->encoding == 0 && entry_value_size(entry) == value_size && !entry_is_stub(entry) &&
            entry_deadline_ms(entry) == KV_NEVER && !checkpoint_wants(kv, spot);
 }
 

@@ -77,6 +77,7 @@ struct kv {
     /* No part of the state: digest and checkpoints leave them out. */
     struct service_figures figures;
     struct kv_compaction compaction;
+    struct kv_cold cold;
     uint64_t labels; /* that bases have used (kv_base_rows.h) */
     enum { SLOTS_NOT_INDEXED, SLOTS_BEING_INDEXED, SLOTS_INDEXED } slot_indexing;
     bool change_counted;     /* of the present command */

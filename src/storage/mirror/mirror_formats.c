@@ -356,6 +356,7 @@ static const struct format {
     {"new", ENDS_NUMBER, NULL},
     {"checkpoint-", ENDS_ANYHOW, merge_checkpoint},
     {"damaged-", ENDS_ANYHOW, NULL},
+    {"values-", ENDS_ANYHOW, NULL},
     {"groups", ENDS_THERE, merge_groups},
     {"joined", ENDS_THERE, merge_joined},
     {"identity", ENDS_THERE, merge_identity},

@@ -179,8 +179,11 @@ static bool write_entry(struct kv *kv, struct database *database, const struct e
         out->size -= checkpoint->is_increment;
         return false;
     }
-    if (in_pieces)
-        checkpoint->value.bytes = entry_string(kv, entry);
+    if (in_pieces) {
+        checkpoint->held = entry_cold_value(entry);
+        checkpoint->value.bytes = checkpoint->held != NULL ? cold_hold(&kv->cold, checkpoint->held)
+                                                           : entry_string(kv, entry);
+    }
     if (entry->type != TYPE_STRING)
         write_or_begin_row(kv, database, entry, out);
     return true;
@@ -193,7 +196,7 @@ bool kv_checkpoint_write_early(struct kv *kv, const struct spot *spot)
     struct database *database = kv->databases[spot->db];
     struct buffer *early = &checkpoint->early;
     if (!checkpoint->is_base || database != checkpoint->parts[checkpoint->part].database ||
-        spot->hash == database->position || spot->block->type != TYPE_STRING)
+        spot->hash == database->position || spot->block->type != TYPE_STRING || entry_is_stub(spot->block))
         return false;
     size_t size = kv_record_head_size(RECORD_FORM) + spot->key.size + entry_value_size(spot->block);
     size_t all = early->size + size;
@@ -257,6 +260,17 @@ static bool write_piece(struct kv_checkpoint *checkpoint, struct buffer *out, si
            out->size < size_max;
 }
 
+static void end_value(struct kv *kv)
+{
+    struct kv_checkpoint *checkpoint = &kv->checkpoint;
+    items_clear(&checkpoint->value.row);
+    if (checkpoint->held != NULL)
+        cold_let_go(&kv->cold, checkpoint->held);
+    checkpoint->held = NULL;
+    checkpoint->value.bytes.size = 0;
+    checkpoint->at = (struct kv_record_position){0};
+}
+
 /* What is left of the last entry's items, or of its string. */
 static bool write_value(struct kv *kv, struct buffer *out, size_t size_max)
 {
@@ -268,9 +282,7 @@ static bool write_value(struct kv *kv, struct buffer *out, size_t size_max)
         if ((checkpoint->at.rank == checkpoint->block_end && !begin_block(kv, out)) ||
             !write_piece(checkpoint, out, size_max))
             return false;
-    items_clear(&checkpoint->value.row);
-    checkpoint->value.bytes.size = 0;
-    checkpoint->at = (struct kv_record_position){0};
+    end_value(kv);
     return true;
 }
 
@@ -429,7 +441,7 @@ static void release_parts(struct kv *kv)
 {
     while (kv->checkpoint.part < kv->checkpoint.part_count)
         part_end(kv);
-    items_clear(&kv->checkpoint.value.row);
+    end_value(kv);
     if (kv->checkpoint.running)
         buffer_free(&kv->checkpoint.gone);
 }

@@ -23,6 +23,7 @@ struct kv_checkpoint {
     uint32_t part, part_count;
     uint32_t tied;                /* entries written whose hash is the position */
     struct kv_record_value value; /* of the last entry, while it is being written. A string's block stays until then */
+    struct cold_value *held;      /* that has those bytes, if the entry was a stub */
     struct kv_record_position at;
     struct base_row in_base; /* of that row; no items: it is written whole, and gets no labels */
     uint64_t block_end;      /* the rank behind the block that is being written */

@@ -113,6 +113,8 @@ bool kv_spoil(void *self, struct span key, uint64_t draw)
     struct entry *entry = key.size > 0 ? kv_store_find(kv, 0, key).entry : NULL;
     if (!kv->typed || (key.size > 0 && (entry == NULL || entry->type != TYPE_STRING || entry_value_size(entry) == 0)))
         return false;
+    if (entry != NULL && entry_is_stub(entry))
+        return false;
     if (entry != NULL)
         entry_string_bytes(kv, entry)[draw % entry_value_size(entry)] ^= 1;
     kv->swapped[KV_OWN] = 1;

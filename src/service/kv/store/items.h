@@ -32,6 +32,7 @@ struct item_pool {
     struct item_branch *garbage;
     uint64_t discarded; /* rows, or parts of them, that became garbage; for its owner to set back */
     struct item_usage usage;
+    struct kv_cold *cold; /* kv_cold.h; NULL: no entry of this pool is a stub */
 };
 
 /* Empty: {pool}. */

@@ -5,6 +5,8 @@
  * The value of a string is its bytes; of any other type, the root of a row of items. A short row lodges
  * there itself; the size of the value is ENTRY_ROOT_SIZE all the same, since members may differ in which rows do.
  *
+ * A *stub* is a string whose block has only the address of a struct cold_value in the place of its bytes (kv_cold.h).
+ *
  * The deadline's field exists only where the block was made with one: for a key that expires, and for every value of
  * at least ENTRY_LARGE bytes, so that setting an expiry never copies a large value. A field that says KV_NEVER is the
  * same as none. Everything here is layout; what a key means (its value, version and deadline) does not depend on it. */
@@ -16,6 +18,7 @@
 
 #include "base/bytes.h"
 #include "service/kv/store/items.h"
+#include "service/kv/store/kv_cold.h"
 
 #define KV_NEVER INT64_MAX
 
@@ -45,6 +48,7 @@ struct entry {
 };
 
 #define ENTRY_FLAG_FIELD (UINT32_C(1) << 31)
+#define ENTRY_FLAG_STUB (UINT32_C(1) << 30)
 #define ENTRY_VERSION_MAX ((UINT64_C(1) << 56) - 1) /* two thousand years of a million commands a second */
 
 enum {
@@ -53,6 +57,7 @@ enum {
     ENTRY_VALUE_SIZE_MAX = 512 << 20, /* Redis' proto-max-bulk-len */
 };
 
+_Static_assert(ENTRY_VALUE_SIZE_MAX < ENTRY_FLAG_STUB, "a size leaves room for the flags");
 _Static_assert(offsetof(struct entry, bytes) == 20 && sizeof(struct deadline_field) == 12, "headers of an entry");
 
 static inline bool entry_has_field(const struct entry *entry)
@@ -62,7 +67,12 @@ static inline bool entry_has_field(const struct entry *entry)
 
 static inline uint32_t entry_value_size(const struct entry *entry)
 {
-    return entry->value_size_and_flag & ~ENTRY_FLAG_FIELD;
+    return entry->value_size_and_flag & ~(ENTRY_FLAG_FIELD | ENTRY_FLAG_STUB);
+}
+
+static inline bool entry_is_stub(const struct entry *entry)
+{
+    return (entry->value_size_and_flag & ENTRY_FLAG_STUB) != 0;
 }
 
 /* Only for an entry that has one. */
@@ -86,6 +96,7 @@ static inline uint8_t *entry_value_bytes(struct entry *entry)
     return entry->bytes + entry_key_offset(entry) + entry->key_size;
 }
 
+/* Not of a stub. */
 static inline struct span entry_value(const struct entry *entry)
 {
     return span_of(entry->bytes + entry_key_offset(entry) + entry->key_size, entry_value_size(entry));
@@ -125,9 +136,17 @@ static inline void entry_set_root(struct entry *entry, struct item_node *root)
     store_u64(entry_value_bytes(entry), (uintptr_t)root);
 }
 
+/* NULL unless the entry is a stub. */
+static inline struct cold_value *entry_cold_value(const struct entry *entry)
+{
+    return entry_is_stub(entry) ? (struct cold_value *)(uintptr_t)load_u64(entry_value(entry).data) : NULL;
+}
+
 /* Frees the block and what it holds. */
 static inline void entry_free(struct item_pool *pool, struct entry *entry)
 {
+    if (entry_is_stub(entry))
+        cold_release(pool->cold, entry_cold_value(entry));
     items_clear(&(struct items){pool, entry_root(entry)});
     heap_free(pool->heap, entry);
 }

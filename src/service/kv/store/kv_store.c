@@ -168,7 +168,7 @@ static void set_deadline(struct kv *kv, const struct spot *spot, struct entry *e
 
 static void set_value_size(struct entry *entry, size_t value_size)
 {
-    entry->value_size_and_flag = (uint32_t)value_size | (entry->value_size_and_flag & ENTRY_FLAG_FIELD);
+    entry->value_size_and_flag += (uint32_t)value_size - entry_value_size(entry);
 }
 
 static bool needs_field(size_t value_size, int64_t deadline_ms)
@@ -188,6 +188,27 @@ struct entry *kv_store_block(struct kv *kv, size_t key_size, size_t value_size, 
     if (field)
         *entry_field(entry) = (struct deadline_field){.at_ms = KV_NEVER};
     return entry;
+}
+
+/* A large one has the field, since the undoing may take it over (kv_store_put_back). */
+struct entry *kv_store_stub(struct kv *kv, struct span key, struct cold_value *value, int64_t deadline_ms)
+{
+    struct entry *stub = kv_store_block(kv, key.size, sizeof(uint64_t),
+                                        value->size >= LARGE_STRING_BYTES ? 0 : deadline_ms);
+    if (stub == NULL)
+        return NULL;
+    if (key.size > 0)
+        memcpy(stub->bytes + entry_key_offset(stub), key.data, key.size);
+    store_u64(entry_value_bytes(stub), (uintptr_t)value);
+    set_value_size(stub, value->size);
+    stub->value_size_and_flag |= ENTRY_FLAG_STUB;
+    value->users++;
+    return stub;
+}
+
+struct span kv_store_fetch(const struct kv *kv, const struct entry *stub)
+{
+    return cold_bytes(kv->pool.cold, entry_cold_value(stub));
 }
 
 /* Behind the key. The service's own rows never lodge: it keeps views of them. */
@@ -292,10 +313,19 @@ static struct entry *place_block(struct kv *kv, const struct spot *spot, size_t 
     if (spot->key.size > 0)
         memcpy(entry->bytes + entry_key_offset(entry), spot->key.data, spot->key.size);
     if (kept > 0)
-        memcpy(entry_value_bytes(entry), entry_value(spot->block).data, kept);
+        memcpy(entry_value_bytes(entry), entry_string(kv, spot->block).data, kept);
     if (exchange_block(kv, spot, entry))
         return entry;
     heap_free(kv->heap, entry);
+    return NULL;
+}
+
+static struct entry *place_stub(struct kv *kv, const struct spot *spot, struct cold_value *value, int64_t deadline_ms)
+{
+    struct entry *stub = kv_store_stub(kv, spot->key, value, deadline_ms);
+    if (stub == NULL || exchange_block(kv, spot, stub))
+        return stub;
+    entry_free(&kv->pool, stub);
     return NULL;
 }
 
@@ -322,7 +352,8 @@ static struct entry *block_for(struct kv *kv, const struct spot *spot, size_t va
     struct entry *old = spot->block;
     bool grows = keep && value_size > entry_value_size(old);
     size_t slack = grows ? value_size / 8 : 0;
-    if (old != NULL && entry_root(old) == NULL && (entry_has_field(old) || !needs_field(value_size, deadline_ms))) {
+    if (old != NULL && entry_root(old) == NULL && !entry_is_stub(old) &&
+        (entry_has_field(old) || !needs_field(value_size, deadline_ms))) {
         size_t size = entry_block_size(spot->key.size, value_size, entry_has_field(old));
         bool wanted = checkpoint_wants(kv, spot), suits = block_suits(old, size);
         if (suits && (!wanted || kv->hooks->write_early(kv, spot)))
@@ -388,9 +419,10 @@ static void become_string(struct kv *kv, struct spot *spot, struct entry *entry,
 }
 
 /* Makes the key a string of that size and deadline, whose bytes the caller fills; with `keep`, it begins with what the
- * old string and the new one have in common. NULL when the limit or the heap do not allow it. */
+ * old string and the new one have in common. With `shared`, it becomes a stub of that value instead. NULL when the limit
+ * or the heap do not allow it. */
 static struct entry *shape(struct kv *kv, struct spot *spot, size_t value_size, int64_t deadline_ms, bool keep,
-                           uint64_t bytes_max)
+                           struct cold_value *shared, uint64_t bytes_max)
 {
     uint64_t before = block_charge(spot->block), after = entry_charge(spot->key.size, value_size, deadline_ms);
     if (after > before && !may_grow(kv, spot, after, keep && value_size == entry_value_size(spot->block), bytes_max))
@@ -403,7 +435,8 @@ static struct entry *shape(struct kv *kv, struct spot *spot, size_t value_size, 
         kv_undo_note(kv, spot);
     mark_write(kv, spot);
     uint32_t use = kv_use_next(kv, spot, kv->index);
-    struct entry *entry = block_for(kv, spot, value_size, deadline_ms, keep);
+    struct entry *entry = shared != NULL ? place_stub(kv, spot, shared, deadline_ms)
+                                         : block_for(kv, spot, value_size, deadline_ms, keep);
     if (entry == NULL)
         return NULL;
     entry->use = use;
@@ -439,7 +472,7 @@ const char *kv_store_set(struct kv *kv, struct spot *spot, struct span value, in
 {
     if (value.size > ENTRY_VALUE_SIZE_MAX)
         return KV_ERROR_SIZE;
-    struct entry *entry = shape(kv, spot, value.size, deadline_ms, false, bytes_max);
+    struct entry *entry = shape(kv, spot, value.size, deadline_ms, false, NULL, bytes_max);
     if (entry == NULL)
         return KV_ERROR_MEMORY;
     kv_work(kv, value.size / KV_BYTES_A_STEP);
@@ -460,7 +493,7 @@ const char *kv_store_resize(struct kv *kv, struct spot *spot, uint64_t value_siz
     if (exists && kv->undo.running)
         kv_undo_note_patch(kv, spot, offset < value_size ? offset : value_size,
                            value_size < old_size ? old_size : size);
-    struct entry *entry = shape(kv, spot, value_size, spot_deadline_ms(spot), exists, bytes_max);
+    struct entry *entry = shape(kv, spot, value_size, spot_deadline_ms(spot), exists, NULL, bytes_max);
     if (entry == NULL)
         return KV_ERROR_MEMORY;
     if (value_size > old_size)
@@ -513,7 +546,7 @@ void kv_store_give_row(struct kv *kv, struct spot *spot, struct items row, enum 
     if (awaits_row(kv, entry, room, deadline_ms)) {
         kv_store_changed(kv, spot);
     } else {
-        entry = shape(kv, spot, room, deadline_ms, false, UINT64_MAX);
+        entry = shape(kv, spot, room, deadline_ms, false, NULL, UINT64_MAX);
         invariant(entry != NULL, "KV-STORE room for a row was seen to");
         charge(kv, spot, room, ENTRY_ROOT_SIZE);
         if (type == TYPE_QUEUE)
@@ -527,6 +560,13 @@ void kv_store_give_row(struct kv *kv, struct spot *spot, struct items row, enum 
 const char *kv_store_assign(struct kv *kv, struct spot *spot, const struct entry *source, int64_t deadline_ms,
                             uint64_t bytes_max)
 {
+    if (entry_is_stub(source)) {
+        size_t size = entry_value_size(source);
+        if (shape(kv, spot, size, deadline_ms, false, entry_cold_value(source), bytes_max) == NULL)
+            return KV_ERROR_MEMORY;
+        kv_work(kv, size / KV_BYTES_A_STEP); /* as at a member that copies it */
+        return NULL;
+    }
     if (source->type == TYPE_STRING)
         return kv_store_set(kv, spot, entry_value(source), deadline_ms, bytes_max);
     struct items row = entry_items(kv, source);
@@ -543,7 +583,8 @@ const char *kv_store_set_deadline(struct kv *kv, struct spot *spot, int64_t dead
     if (kv->undo.running)
         kv_undo_note_patch(kv, spot, 0, 0);
     size_t size = entry_value_size(spot->entry);
-    return shape(kv, spot, size, deadline_ms, true, bytes_max) == NULL ? KV_ERROR_MEMORY : NULL;
+    struct cold_value *shared = entry_cold_value(spot->entry);
+    return shape(kv, spot, size, deadline_ms, true, shared, bytes_max) == NULL ? KV_ERROR_MEMORY : NULL;
 }
 
 const char *kv_store_drop(struct kv *kv, struct spot *spot)

@@ -42,15 +42,19 @@ static inline int64_t spot_deadline_ms(const struct spot *spot)
 /* --- values. Outside the store, these four functions are the only way to the bytes of a string and to the items of a
  * row, so where a value lies is the store's business alone. What they return is borrowed until the key changes. --- */
 
-static inline struct span entry_string(const struct kv *, const struct entry *entry)
+struct span kv_store_fetch(const struct kv *kv, const struct entry *stub);
+
+/* It may wait for the disk. */
+static inline struct span entry_string(const struct kv *kv, const struct entry *entry)
 {
     invariant(entry->type == TYPE_STRING, "KV-STORE only a string is read as one");
-    return entry_value(entry);
+    return entry_is_stub(entry) ? kv_store_fetch(kv, entry) : entry_value(entry);
 }
 
 /* To be written: those that kv_store_resize allows, or all of a block from kv_store_block. */
 static inline uint8_t *entry_string_bytes(struct kv *, struct entry *entry)
 {
+    invariant(!entry_is_stub(entry), "KV-STORE a cold value is never written to");
     return entry_value_bytes(entry);
 }
 
@@ -80,7 +84,7 @@ const char *kv_store_set(struct kv *kv, struct spot *spot, struct span value, in
 const char *kv_store_resize(struct kv *kv, struct spot *spot, uint64_t value_size, uint64_t offset, uint64_t size,
                             uint64_t bytes_max);
 
-/* Makes the key hold what another entry does, of any type. O(1) but for strings. */
+/* Makes the key hold what another entry does, of any type. O(1) but for strings that are no stubs. */
 const char *kv_store_assign(struct kv *kv, struct spot *spot, const struct entry *source, int64_t deadline_ms,
                             uint64_t bytes_max);
 
@@ -133,6 +137,10 @@ void kv_collect(struct kv *kv, uint64_t bytes);
 
 /* Between deliveries: does a bounded piece, if the heap needs it. True: there is more to do. */
 bool kv_compact(struct kv *kv);
+
+/* --- kv_cool.c: the same for values that are to leave the memory, or their places. It needs a door. --- */
+
+bool kv_cool(struct kv *kv);
 
 /* --- kv_undo.c: all or nothing. Commands use kv_undo_begin and kv_undo_end (kv_watchers.h). --- */
 

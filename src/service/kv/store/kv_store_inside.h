@@ -12,6 +12,10 @@ void kv_undo_note_database(struct kv *kv, uint32_t db);
 /* In the place of kv_undo_note: takes over the block of a string that is being deleted. */
 void kv_undo_take(struct kv *kv, const struct spot *spot);
 
+/* A stub that is entered nowhere, and is one more user of the value. It has the field for that deadline. NULL: no room.
+ */
+struct entry *kv_store_stub(struct kv *kv, struct span key, struct cold_value *value, int64_t deadline_ms);
+
 /* Makes a block that was taken over the value of its key again, as kv_store_set would with a copy. */
 const char *kv_store_put_back(struct kv *kv, struct spot *spot, struct entry *block, int64_t deadline_ms);
 

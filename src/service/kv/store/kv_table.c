@@ -81,8 +81,9 @@ static void segment_free_entries(struct table *table, struct segment *segment, u
         uint64_t freed = heap_size_of(entry);
         *bytes -= freed < *bytes ? freed : *bytes;
         if (table->pool != NULL)
-            items_clear(&(struct items){table->pool, entry_root(entry)});
-        heap_free(table->heap, entry);
+            entry_free(table->pool, entry);
+        else
+            heap_free(table->heap, entry);
         segment->slots[i - 1] = 0;
         segment->count--;
         table->count--;

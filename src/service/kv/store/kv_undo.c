@@ -63,6 +63,12 @@ void kv_undo_note(struct kv *kv, const struct spot *spot)
         step_add(kv, WAS_ABSENT, spot, (struct span){0});
         return;
     }
+    if (entry_is_stub(spot->block)) {
+        struct entry *stub = kv_store_stub(kv, spot->key, entry_cold_value(spot->block), KV_NEVER);
+        invariant(stub != NULL, "KV-UNDO the heap has the room that the limit of the data leaves");
+        step_add_block(kv, WAS_WHOLE, spot, stub, entry_value_size(stub));
+        return;
+    }
     struct entry *old = step_add(kv, WAS_WHOLE, spot, entry_value(spot->block))->old;
     old->type = spot->block->type;
     old->encoding = spot->block->encoding;
@@ -78,16 +84,17 @@ void kv_undo_note_patch(struct kv *kv, const struct spot *spot, uint64_t offset,
 {
     if (spot->entry->noted)
         return;
-    struct span value = entry_value(spot->entry);
-    offset = offset < value.size ? offset : value.size;
-    size = size < value.size - offset ? size : value.size - offset;
-    if (size == value.size) { /* costs the same, and spares all later steps */
+    size_t value_size = entry_value_size(spot->entry);
+    offset = offset < value_size ? offset : value_size;
+    size = size < value_size - offset ? size : value_size - offset;
+    if (size == value_size) { /* costs the same, and spares all later steps */
         kv_undo_note(kv, spot);
         spot->entry->noted = true;
         return;
     }
-    struct undo_step *step = step_add(kv, WAS_PATCHED, spot, span_of(value.data + offset, size));
-    step->value_size = value.size;
+    struct span bytes = size > 0 ? span_of(entry_string(kv, spot->entry).data + offset, size) : (struct span){0};
+    struct undo_step *step = step_add(kv, WAS_PATCHED, spot, bytes);
+    step->value_size = value_size;
     step->offset = offset;
 }
 

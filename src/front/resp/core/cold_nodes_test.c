@@ -1,0 +1,115 @@
+/* Cold values at three whole nodes, of which the first keeps no string in memory. */
+#include "node/cold/cold_rules.h"
+#include "testing/front_nodes_testing.h"
+
+static struct connection *client;
+
+static void found_with(const char *const *rules_off)
+{
+    prepare(0);
+    for (uint32_t id = 1; id <= NODES; id++) {
+        bench_machine(bench, id)->options.allow_ablations = true;
+        bench_machine(bench, id)->spec.rules_off = rules_off;
+    }
+    bench_machine(bench, 1)->options.cache.is_bounded = true;
+    bench_machine(bench, 2)->options.cache = (struct node_cache){.is_bounded = true, .heap_bytes = 8 << 20};
+    start_and_join(true);
+    client = connect_to(1);
+    ask(client, "SET k value", "+OK");
+}
+
+/* Flips a bit of each value file's first value, and returns their number. */
+static unsigned damage_files(uint32_t id)
+{
+    struct disk_testing *disk = &bench_machine(bench, id)->disk;
+    unsigned count = 0;
+    for (struct disk_testing_file *file = disk->files; file < disk->files + DISK_TESTING_FILES_MAX; file++) {
+        if (file->used && strncmp(file->name, "values-", strlen("values-")) == 0) {
+            file->seen[8] ^= 1;
+            count++;
+        }
+    }
+    return count;
+}
+
+static void data_that_fits_writes_no_file(void **)
+{
+    found_with(nullptr);
+    ask(client, "GET k;GET k", "$5 value $5 value");
+    assert_int_equal(node_counters(node_at(1))->cold_reads, 1);
+    assert_int_equal(damage_files(2), 0);
+    ask(client, "DEL k", ":1");
+    assert_int_equal(damage_files(1), 0);
+}
+
+static void expect_silent_stop(const char *commands)
+{
+    found_with(nullptr);
+    assert_int_equal(damage_files(1), 1);
+    send_to(client, commands);
+    for (int turns = 0; node_failure(node_at(1)) == nullptr; turns++) {
+        assert_true(turns < 100);
+        bench->now_ns += NS_PER_MS;
+        (void)front_turn(fronts[1], bench->now_ns, bench->now_ns);
+        for (uint32_t id = 1; id <= NODES; id++) {
+            machine_turn(bench_machine(bench, id));
+            (void)node_write(node_at(id));
+            for (uint32_t to = 1; to <= NODES; to++)
+                if (to != id && node_failure(node_at(1)) == nullptr)
+                    (void)bench_carry(bench, id, to);
+        }
+    }
+    assert_true(node_begins_anew(node_at(1)));
+    assert_int_equal(connection_output(client).size, 0);
+    stop(1);
+    start(1, false);
+    bench_connect(bench, 1, 2);
+    bench_connect(bench, 1, 3);
+    pass(3000);
+    client = connect_to(1);
+}
+
+static void a_read_of_a_damaged_value_gets_no_answer(void **)
+{
+    expect_silent_stop("GET k");
+    ask(client, "GET k", "$5 value");
+    assert_int_equal(damage_files(1), 1);
+}
+
+static void an_update_of_a_damaged_value_is_executed_again(void **)
+{
+    expect_silent_stop("APPEND k s");
+    ask(client, "GET k", "$6 values");
+}
+
+static void without_the_rule_the_damage_is_served(void **)
+{
+    found_with(RULE_LIST(COLD_DAMAGE_SERVED));
+    assert_int_equal(damage_files(1), 1);
+    ask(client, "BITCOUNT k", ":0");
+}
+
+static void the_files_go_with_their_group(void **)
+{
+    found_with(nullptr);
+    ask(client, "DEL k;GROUP.CREATE g PROTOCOL raft PREFIX g:", ":1 +OK");
+    pass(3000);
+    ask(client, "SET g:k value", "+OK");
+    assert_int_equal(damage_files(1), 1);
+    send_to(client, "GROUP.DROP g");
+    pass(3000);
+    hears(client, "+OK");
+    assert_int_equal(damage_files(1), 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(data_that_fits_writes_no_file, tear_down),
+        cmocka_unit_test_teardown(a_read_of_a_damaged_value_gets_no_answer, tear_down),
+        cmocka_unit_test_teardown(an_update_of_a_damaged_value_is_executed_again, tear_down),
+        cmocka_unit_test_teardown(without_the_rule_the_damage_is_served, tear_down),
+        cmocka_unit_test_teardown(the_files_go_with_their_group, tear_down),
+    };
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
+}

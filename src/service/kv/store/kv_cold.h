@@ -1,0 +1,56 @@
+/* Strings that have a place outside the memory (contract/cold.h).
+ *
+ * The entry of such a string is a stub (kv_entry.h), which points to a struct cold_value. That never changes its bytes,
+ * so copies, drafts, old versions and the undoing of a script share it, and none of them needs the disk. A write gives
+ * the key an ordinary block again.
+ *
+ * The value is *warm* while it also has its bytes in memory, as its *body*. Reading makes it so. Bodies are dropped
+ * only between deliveries, so the bytes are borrowed for as long as those of any string. */
+#ifndef LOCKSTEP_SERVICE_KV_STORE_KV_COLD_H
+#define LOCKSTEP_SERVICE_KV_STORE_KV_COLD_H
+
+#include "base/heap.h"
+#include "base/list.h"
+#include "contract/cold.h"
+
+struct cold_value {
+    uint64_t place;
+    uint64_t hash;          /* of its bytes, with the group's key: a digest needs no disk */
+    struct cold_body *body; /* NULL unless it is warm */
+    uint32_t size, users;
+};
+
+/* A pass over all entries (kv_cool.c). */
+struct cooling {
+    bool running;
+    bool reclaims;       /* it began after the node had asked for that */
+    bool has_spared;     /* it has left a value in memory because there was room */
+    uint32_t db;
+    uint64_t position;   /* the hash of the next entry */
+    uint64_t index;      /* of the last update before it began */
+    uint64_t left_bytes; /* of the heap, without bodies, at the end of the last pass */
+};
+
+struct kv_cold {
+    struct heap *heap;
+    struct service_cache *cache;
+    struct link bodies; /* the next to be dropped comes first */
+    uint64_t body_bytes;
+    struct cooling cooling;
+};
+
+/* A cold value with these bytes and one user. NULL: the heap or the door has no room. */
+struct cold_value *cold_make(struct kv_cold *cold, struct span bytes, const uint64_t hash_key[2]);
+void cold_release(struct kv_cold *cold, struct cold_value *value);
+struct span cold_bytes(struct kv_cold *cold, struct cold_value *value);
+
+/* For the one reader that needs the bytes beyond a delivery. They stay until cold_let_go, whatever happens to keys. */
+struct span cold_hold(struct kv_cold *cold, struct cold_value *value);
+void cold_let_go(struct kv_cold *cold, struct cold_value *value);
+
+/* Gives it a new place. False: the door has no room. */
+bool cold_move(struct kv_cold *cold, struct cold_value *value);
+/* Drops the oldest body, unless that has been read since it was last spared. False: there is none. */
+bool cold_drop_body(struct kv_cold *cold);
+
+#endif
