@@ -19,6 +19,7 @@ if [ "${1-}" = --short ]; then
     "$program" sim pbft --nodes 4 --seeds 1001..1006 --jobs "$jobs"
     "$program" sim raft --workload all --seeds 1001..1004 --jobs "$jobs"
     "$program" sim raft --increments --workload all --seeds 1005..1006 --jobs "$jobs"
+    "$program" sim raft --cold --workload all --faults all --seeds 1007..1010 --jobs "$jobs"
     exec "$program" sim raft --service desk --seeds 1001..1010 --jobs "$jobs"
 fi
 "$program" sim raft --nodes 5 --seeds "1..${CAMPAIGN_SEEDS:-50}" --faults all --jobs "$jobs"
@@ -39,6 +40,8 @@ fi
 "$program" sim raft --nodes 5 --founders 3 --workload all --seeds 1..4 --jobs "$jobs"
 "$program" sim raft --increments --seeds 1..8 --faults all --jobs "$jobs"
 "$program" sim paxos --increments --nodes 5 --founders 3 --workload all --seeds 1..4 --jobs "$jobs"
+"$program" sim raft --cold --nodes 5 --faults all --seeds 1..20 --jobs "$jobs"
+"$program" sim paxos --cold --increments --nodes 5 --founders 3 --workload all --seeds 1..4 --jobs "$jobs"
 "$program" sim raft --scrub yes --workload all --increments --time 20s --seeds 1..4 --jobs "$jobs"
 "$program" sim raft --nodes 5 --founders 3 --scrub yes --time 20s --seeds 1..4 --jobs "$jobs"
 "$program" sim paxos --nodes 3 --scrub rot --time 20s --seeds 1..8 --jobs "$jobs"

@@ -195,6 +195,8 @@ static const struct option sim_table[] = {
              "the broker (default: strings)"},
     {"increments", 0, OPTION_ON, NULL, AT(campaign.world.increments),
      .help = "write incremental checkpoints of kv, as real nodes do only when they have much data"},
+    {"cold", 0, OPTION_ON, NULL, AT(campaign.world.cold),
+     .help = "have each node draw how many of the strings of kv it keeps in memory, and the rest in files"},
     {"scrub", 0, OPTION_WORD, "no|yes|rot", AT(campaign.world.scrub),
      .help = "scrub without pause, and count each false alarm as a violation; with `rot`, bits of the nodes' memory "
              "and files flip too"},
@@ -284,6 +286,9 @@ static void check_together(const struct sim_options *options)
         {world->increments &&
              !(world->protocol->maturity == MATURITY_PRODUCTION && world->service->checkpoint_begin_base != NULL),
          "--increments and the rules increment:* are for the service kv under raft and paxos"},
+        {world->cold &&
+             !(world->protocol->maturity == MATURITY_PRODUCTION && world->service->checkpoint_begin_base != NULL),
+         "--cold is for the service kv under raft and paxos"},
         {world->mirrored && world->founders > 0, "--mirror and --founders do not go together"},
         {world->mirrored && world->faults != 0 && (world->faults & ~(uint32_t)WORLD_NOT_MIRRORED) == 0,
          "runs with --mirror leave out rot, amnesia and byzantine, so none of these --faults would occur"},

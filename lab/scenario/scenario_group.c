@@ -180,6 +180,8 @@ static void take_setting(lua_State *state, struct stage *stage, const char *name
         take_workload(state, options);
     else if (strcmp(name, "increments") == 0)
         options->increments = take_switch(state, name);
+    else if (strcmp(name, "cold") == 0)
+        options->cold = take_switch(state, name);
     else if (strcmp(name, "scrub") == 0)
         options->scrub = (enum world_scrub)luaL_checkoption(state, -1, NULL,
                                                             (const char *const[]){"no", "yes", "rot", NULL});
@@ -221,8 +223,8 @@ static void take_setting(lua_State *state, struct stage *stage, const char *name
         luaL_error(
             state,
             "group has no '%s'; it has protocol, service, nodes, gateways, vote, clients, seed, breaks, time, heal, "
-            "dead, latency, elections, append_bytes, checkpoint_bytes, drawn, workload, increments, scrub, fronts, "
-            "founders, mirror, detector, with, title",
+            "dead, latency, elections, append_bytes, checkpoint_bytes, drawn, workload, increments, cold, scrub, "
+            "fronts, founders, mirror, detector, with, title",
             name);
 }
 

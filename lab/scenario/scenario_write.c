@@ -111,6 +111,8 @@ static void write_group(FILE *out, const char *protocol, const struct world_opti
         fprintf(out, ", workload = \"%s\"", world_workload_name(options->workload));
     if (options->increments)
         fputs(", increments = true", out);
+    if (options->cold)
+        fputs(", cold = true", out);
     if (options->fronts[0] != '\0')
         fprintf(out, ", fronts = [==[%s]==]", options->fronts);
     write_u64(out, "seed", options->seed);

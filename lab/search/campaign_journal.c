@@ -50,6 +50,8 @@ void campaign_describe(const struct campaign_options *options, char *out, size_t
         snprintf(out + strlen(out), size - strlen(out), ", %" PRIu32 " founders", world->founders);
     if (world->increments)
         snprintf(out + strlen(out), size - strlen(out), ", increments");
+    if (world->cold)
+        snprintf(out + strlen(out), size - strlen(out), ", cold");
     if (world->mirrored)
         snprintf(out + strlen(out), size - strlen(out), ", mirrors");
     for (const char *const *rule = world->rules_off; *rule != NULL; rule++)

@@ -258,10 +258,11 @@ static void draw_disks(struct world *world)
     /* On small ones a log must be cut, or it fills them. Where members keep what others lack, that takes larger
      * ones. */
     bool small = !world->options.calm && world->options.protocol->traits.one_log && random_chance(&random, 1, 4);
-    /* The data of a greedy run takes up to half the memory, and a disk must hold three checkpoints of it. */
+    /* The data of a greedy run takes up to half the memory, and a disk must hold three checkpoints of it.
+     * Value files take up to twice their values. */
     uint64_t data_bytes = greed_is_drawn(world) ? GREED_MEMORY_BYTES / 2 : 0;
     for (uint32_t i = 0; i < world->node_count && small; i++)
-        world->processes[i].disk.capacity_bytes = SMALL_DISK_BYTES + 3 * data_bytes;
+        world->processes[i].disk.capacity_bytes = SMALL_DISK_BYTES + (world->options.cold ? 5 : 3) * data_bytes;
 }
 
 /* Which of each ten is drawn, because other choices go by the seed's remainder. */

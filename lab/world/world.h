@@ -168,6 +168,7 @@ struct world_options {
     char fronts[WORLD_FRONTS_TEXT_SIZE];
     bool greedy;        /* machines are small and slow (world_greed.h), also where that is not drawn */
     bool increments;    /* checkpoints may be incremental, however little data there is */
+    bool cold;          /* each node draws how much of its data stays in memory */
     bool timed_rounds;  /* the protocol relies on known bounds: its rounds end by time */
     bool polls_seldom;  /* see world_polls_idle_parts */
     int64_t time_ns;    /* of the run; the healed phase adds to it where it would be too short */

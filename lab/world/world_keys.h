@@ -33,6 +33,7 @@ enum world_purpose {
     KEY_SLIP,          /* whether a start has a mistaken list of members (place, boot) */
     KEY_DATAGRAM,      /* fate of a client's datagram (client and direction, its request) */
     KEY_POLL,          /* which of ten seeds polls the idle parts */
+    KEY_CACHE,         /* what a node keeps in memory (place) */
 };
 
 /* For who draws often: hash_mix() of this and an ordinal is world_key(). */

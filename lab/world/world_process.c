@@ -216,6 +216,18 @@ static void run_backwards(void *context, node_job *job, void *job_context, uint3
         job(job_context, --count);
 }
 
+/* The first node keeps no string in memory, and a third of the others keep all. */
+static struct node_cache draw_cache(const struct process *process)
+{
+    struct random dice = world_dice(process->world->options.seed, KEY_CACHE, process->place, 0);
+    struct node_cache cache = {.is_bounded = process->place == 0 || random_chance(&dice, 2, 3)};
+    if (process->place > 0) {
+        cache.value_bytes_min = (const uint32_t[]){0, 8, 128}[random_below(&dice, 3)];
+        cache.heap_bytes = random_chance(&dice, 1, 2) ? 0 : random_below(&dice, 1 << 20);
+    }
+    return cache;
+}
+
 static void options_fill(struct process *process)
 {
     struct world *world = process->world;
@@ -265,6 +277,8 @@ static void options_fill(struct process *process)
                      world_key(world->options.seed, KEY_TUNING, 7, 0) % 3 == 0;
     process->options.log_bytes = short_log ? 64 << 10 : 1 << 20;
     process->options.increment_data_bytes_min = world->options.increments;
+    if (world->options.cold)
+        process->options.cache = draw_cache(process);
     process->options.window = 256;
     process->options.working_bytes = NODE_WORKING_BYTES;
     process->options.peer_output_bytes_max = 1 << 20;

@@ -9,13 +9,12 @@
 #include "base/compare.h"
 #include "base/crc32c.h"
 #include "base/error.h"
-#include "base/hash.h"
 #include "base/panic.h"
 #include "base/sorted.h"
 #include "storage/disk_memory.h"
 
 enum {
-    HEAD_SIZE = 8,
+    BLOCK_CONTENT = DISK_ALIGNMENT - 4,
     BATCH_BYTES_MAX = 1 << 20, /* but for a larger value */
     BATCHES_A_FILE_MIN = 4,
     SCRATCH_BYTES = 64 << 10,
@@ -24,7 +23,7 @@ enum {
 #define NAME_BEGINNING "values-"
 
 struct value_file {
-    uint32_t number, handle;
+    uint32_t number, handle, seed;
     uint64_t size, live_bytes; /* both with what is still in batches */
     bool is_leaving;
 };
@@ -61,9 +60,36 @@ static size_t in_blocks(size_t size)
     return (size + DISK_ALIGNMENT - 1) / DISK_ALIGNMENT * DISK_ALIGNMENT;
 }
 
-static uint32_t checksum_of(const struct value_files *files, uint64_t place, struct span value)
+/* An empty value takes a byte, so that it has a place of its own and keeps its file. */
+static size_t taken_by(size_t value_size)
 {
-    return crc32c((uint32_t)hash_mix(files->home->salt, place), value.data, value.size);
+    return (size_t)larger(value_size, 1);
+}
+
+/* Of the blocks that hold `size` bytes of content. */
+static size_t blocks_size(size_t size)
+{
+    return (size + BLOCK_CONTENT - 1) / BLOCK_CONTENT * DISK_ALIGNMENT;
+}
+
+static uint32_t seed_of(const char *name)
+{
+    return crc32c(0, name, strlen(name));
+}
+
+static uint32_t checksum_of(uint32_t seed, uint64_t offset, const uint8_t *block)
+{
+    return crc32c(seed ^ (uint32_t)offset, block, BLOCK_CONTENT);
+}
+
+static bool is_whole(uint32_t seed, uint64_t offset, const uint8_t *block)
+{
+    return load_u32(block + BLOCK_CONTENT) == checksum_of(seed, offset, block);
+}
+
+bool value_block_is_whole(const char *name, uint64_t offset, const uint8_t *block)
+{
+    return is_whole(seed_of(name), offset, block);
 }
 
 /* ---- files ---- */
@@ -79,7 +105,8 @@ static struct value_file *file_of(const struct value_files *files, uint64_t plac
 
 static void name_file(const struct value_files *files, uint32_t number, char out[DISK_NAME_SIZE_MAX])
 {
-    (void)snprintf(out, DISK_NAME_SIZE_MAX, NAME_BEGINNING "%" PRIu32 "-%010" PRIu32 ".tmp", files->group, number);
+    (void)snprintf(out, DISK_NAME_SIZE_MAX, NAME_BEGINNING "%" PRIu32 "-%" PRIx64 "-%" PRIu32 ".tmp", files->group,
+                   files->home->start, number);
 }
 
 /* NULL: it cannot be made now. */
@@ -89,6 +116,7 @@ static struct value_file *add_file(struct value_files *files)
     struct value_file file = {.number = home->last_number + 1};
     char name[DISK_NAME_SIZE_MAX];
     name_file(files, file.number, name);
+    file.seed = seed_of(name);
     if (file.number == 0 || !array_reserve(home->heap, &files->list, &files->capacity, files->figures.files + 1) ||
         home->disk->open(home->disk, name, true, &file.handle) != OK)
         return nullptr;
@@ -196,7 +224,11 @@ static void close_batch(struct value_files *files)
     size_t padding = in_blocks(batch->size) - batch->size;
     memset(batch->bytes + batch->size, 0, padding);
     batch->size += padding;
-    grow_file(files, file_of(files, batch->place), padding);
+    struct value_file *file = file_of(files, batch->place);
+    grow_file(files, file, padding);
+    for (size_t at = 0; at < batch->size; at += DISK_ALIGNMENT)
+        store_u32(batch->bytes + at + BLOCK_CONTENT,
+                  checksum_of(file->seed, offset_of(batch->place) + at, batch->bytes + at));
     files->writing = *batch;
     *batch = (struct batch){};
 }
@@ -233,8 +265,8 @@ bool value_files_complete(struct value_files *files, uint64_t token, int status)
 static bool begin_batch(struct value_files *files, size_t size)
 {
     struct value_home *home = files->home;
-    struct batch batch = {
-        .capacity = in_blocks((size_t)larger(size, smaller(BATCH_BYTES_MAX, home->file_bytes / BATCHES_A_FILE_MIN)))};
+    size_t usual = in_blocks((size_t)smaller(BATCH_BYTES_MAX, home->file_bytes / BATCHES_A_FILE_MIN));
+    struct batch batch = {.capacity = (size_t)larger(blocks_size(size), usual)};
     if (home->disk->room(home->disk) < SPARED_FILES * home->file_bytes + batch.capacity)
         return false;
     batch.bytes = disk_memory(home->heap, batch.capacity, &batch.block);
@@ -254,8 +286,8 @@ static bool begin_batch(struct value_files *files, size_t size)
 uint64_t value_files_put(struct value_files *files, struct span value)
 {
     struct batch *batch = &files->filling;
-    size_t size = HEAD_SIZE + value.size;
-    if (batch->block != nullptr && batch->size + size > batch->capacity) {
+    size_t size = taken_by(value.size), used = batch->size % DISK_ALIGNMENT;
+    if (batch->block != nullptr && batch->size - used + blocks_size(used + size) > batch->capacity) {
         if (files->writing.block != nullptr)
             return 0;
         value_files_flush(files);
@@ -263,14 +295,16 @@ uint64_t value_files_put(struct value_files *files, struct span value)
     if (batch->block == nullptr && !begin_batch(files, size))
         return 0;
     uint64_t place = batch->place + batch->size;
-    uint8_t *record = batch->bytes + batch->size;
-    store_u32(record, checksum_of(files, place, value));
-    store_u32(record + 4, (uint32_t)value.size);
-    if (value.size > 0)
-        memcpy(record + HEAD_SIZE, value.data, value.size);
-    batch->size += size;
+    for (struct span rest = value.size > 0 ? value : span_of("", 1); rest.size > 0;) {
+        size_t count = (size_t)smaller(rest.size, BLOCK_CONTENT - batch->size % DISK_ALIGNMENT);
+        memcpy(batch->bytes + batch->size, rest.data, count);
+        rest = span_of(rest.data + count, rest.size - count);
+        batch->size += count;
+        if (batch->size % DISK_ALIGNMENT == BLOCK_CONTENT)
+            batch->size = in_blocks(batch->size);
+    }
     struct value_file *file = file_of(files, place);
-    grow_file(files, file, size);
+    grow_file(files, file, (size_t)(batch->place + batch->size - place));
     file->live_bytes += size;
     files->figures.live_bytes += size;
     files->figures.places++;
@@ -279,39 +313,39 @@ uint64_t value_files_put(struct value_files *files, struct span value)
 
 /* ---- reading ---- */
 
-/* A record lies in one batch. Its head is copied to `head`, and the rest to `out`. */
-static int copy_record(struct value_files *files, uint64_t place, uint8_t head[HEAD_SIZE], uint8_t *out, size_t size)
+/* Reads whole blocks into the scratch memory. */
+static int read_blocks(struct value_files *files, uint64_t place, size_t size)
 {
-    const struct batch *batch = place - files->filling.place < files->filling.size ? &files->filling : &files->writing;
     struct value_home *home = files->home;
-    for (size_t done = 0, all = HEAD_SIZE + size; done < all;) {
-        size_t at = offset_of(place) + done, skipped = at % DISK_ALIGNMENT, count = all;
-        const uint8_t *from = home->scratch + skipped;
-        if (place - batch->place < batch->size) {
-            from = batch->bytes + (place - batch->place);
-        } else {
-            count = (size_t)smaller(all - done, SCRATCH_BYTES - skipped);
-            int result = home->disk->read(home->disk, file_of(files, place)->handle, at - skipped, home->scratch,
-                                          in_blocks(skipped + count));
-            if (result != OK)
-                return result == ERROR_INVALID ? ERROR_CORRUPT : result; /* the file has lost its end */
-        }
-        size_t of_head = done == 0 ? HEAD_SIZE : 0;
-        memcpy(head, from, of_head);
-        memcpy(out + (done + of_head - HEAD_SIZE), from + of_head, count - of_head);
-        done += count;
-    }
-    return OK;
+    const struct value_file *file = file_of(files, place);
+    int result = home->disk->read(home->disk, file->handle, offset_of(place), home->scratch, size);
+    for (size_t at = 0; result == OK && at < size; at += DISK_ALIGNMENT)
+        if (!is_whole(file->seed, offset_of(place) + at, home->scratch + at))
+            result = ERROR_CORRUPT;
+    return result == ERROR_INVALID ? ERROR_CORRUPT : result; /* the file has lost its end */
 }
 
+/* A value lies in one batch. */
 int value_files_read(struct value_files *files, uint64_t place, uint8_t *out, size_t size)
 {
-    uint8_t head[HEAD_SIZE];
-    int result = copy_record(files, place, head, out, size);
-    if (result != OK)
-        return result;
-    bool is_sound = load_u32(head + 4) == size && load_u32(head) == checksum_of(files, place, span_of(out, size));
-    return is_sound ? OK : ERROR_CORRUPT;
+    const struct batch *batch = place - files->filling.place < files->filling.size ? &files->filling : &files->writing;
+    bool is_in_memory = place - batch->place < batch->size;
+    size_t skipped = offset_of(place) % DISK_ALIGNMENT;
+    for (place -= skipped; size > 0;) {
+        size_t piece = (size_t)smaller(blocks_size(skipped + size), SCRATCH_BYTES);
+        int result = is_in_memory ? OK : read_blocks(files, place, piece);
+        if (result != OK)
+            return result;
+        const uint8_t *blocks = is_in_memory ? batch->bytes + (place - batch->place) : files->home->scratch;
+        for (size_t at = 0; at < piece; at += DISK_ALIGNMENT, skipped = 0) {
+            size_t count = (size_t)smaller(size, BLOCK_CONTENT - skipped);
+            memcpy(out, blocks + at + skipped, count);
+            out += count;
+            size -= count;
+        }
+        place += piece;
+    }
+    return OK;
 }
 
 /* ---- winning space back ---- */
@@ -319,7 +353,7 @@ int value_files_read(struct value_files *files, uint64_t place, uint8_t *out, si
 void value_files_release(struct value_files *files, uint64_t place, size_t size)
 {
     struct value_file *file = file_of(files, place);
-    size += HEAD_SIZE;
+    size = taken_by(size);
     invariant(file->live_bytes >= size, "VALUES a place is released once");
     file->live_bytes -= size;
     files->figures.live_bytes -= size;

@@ -1,10 +1,12 @@
 /* The *value files* of one member, which hold its cold values (contract/cold.h).
  *
- * Values are appended as records, first to a *batch* in memory, which is then written in one piece. One batch is being
+ * Values are appended first to a *batch* in memory, which is then written in one piece. One batch is being
  * filled while another is with the disk. A *place* is the number of a file and an offset in it.
  *
- *   name   = "values-<group>-<number>.tmp"
- *   record = u32 checksum of its place and its bytes, u32 size, bytes
+ *   name  = "values-<group>-<start>-<number>.tmp"
+ *   block = 4,092 bytes of values, u32 checksum of them, of the file's name and of the block's offset
+ *
+ * Each block can be judged by itself, which is what a mirror needs.
  *
  * A file counts the bytes of its places that have not been released, and is removed when none are left. If more than
  * half of all space is dead, the emptiest files are marked as *leaving*, so that their values are put elsewhere.
@@ -22,7 +24,7 @@ struct value_home {
     struct disk *disk;
     struct heap *heap;
     uint64_t file_bytes; /* from this size on, a file takes no further batch; at least 64 KiB */
-    uint64_t salt;       /* differs at each start, so that no stale record passes for a new one */
+    uint64_t start;      /* differs at each start, so that no stale block passes for a new one */
     uint32_t last_number, last_owner;
     uint8_t *scratch; /* for reads */
     void *scratch_block;
@@ -36,6 +38,8 @@ struct value_figures {
     bool is_writing; /* a completion will come */
     bool has_failed; /* a batch could not be written. It stays in memory until value_files_flush tries again */
 };
+
+bool value_block_is_whole(const char *name, uint64_t offset, const uint8_t *block);
 
 /* Removes the files of earlier starts. What cannot be removed only takes space. */
 void value_home_sweep(struct value_home *home);

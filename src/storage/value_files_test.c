@@ -142,17 +142,19 @@ static void the_files_take_at_most_twice_the_values(void **)
 static void a_damaged_value_is_never_returned(void **)
 {
     for (size_t i = 0; i < 3; i++)
-        assert_true(put(&values[i], 100));
+        assert_true(put(&values[i], DISK_ALIGNMENT - 4));
     value_files_flush(files);
-    struct disk_testing_file *file = disk_testing_file(&disk, "values-7-0000000001.tmp");
-    const size_t size = (size_t)(values[1].place - values[0].place);
+    struct disk_testing_file *file = disk_testing_file(&disk, "values-7-0-1.tmp");
+    const size_t size = DISK_ALIGNMENT;
     for (uint8_t *byte = file->seen + size; byte < file->seen + 2 * size; byte++) {
         *byte ^= 4;
         assert_int_equal(read_back(&values[1]), ERROR_CORRUPT);
         assert_int_equal(read_back(&values[2]), OK);
         *byte ^= 4;
     }
-    memcpy(file->seen + size, file->seen, size); /* a whole record at the wrong place */
+    assert_true(value_block_is_whole(file->name, 0, file->seen));
+    assert_false(value_block_is_whole("values-7-1-1.tmp", 0, file->seen));
+    memcpy(file->seen + size, file->seen, size); /* a whole block at the wrong place */
     assert_int_equal(read_back(&values[1]), ERROR_CORRUPT);
     file->bad[0] = true;
     assert_int_equal(read_back(&values[0]), ERROR_IO);

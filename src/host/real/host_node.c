@@ -438,7 +438,7 @@ void host_node_options(struct node_options *out, struct group_spec *first, uint6
     out->wall_ns = clock_wall_ns();
 }
 
-/* In builds for tests, LOCKSTEP_PLANTED_CACHE gives the bytes that a service may use before strings leave the memory. */
+/* In builds for tests, LOCKSTEP_PLANTED_CACHE gives the bytes that a service may use before strings go cold. */
 static void plant_cache([[maybe_unused]] struct node_options *node)
 {
 #ifdef LOCKSTEP_ADVERSARY

@@ -114,7 +114,7 @@ static void open_home(struct member *member)
         return;
     uint64_t file_bytes = smaller(larger(node->options->wal_segment_bytes, FILE_BYTES_MIN), FILE_BYTES_MAX);
     *home = (struct value_home){
-        .disk = node->disk, .heap = node->heap, .file_bytes = file_bytes, .salt = node->incarnation};
+        .disk = node->disk, .heap = node->heap, .file_bytes = file_bytes, .start = node->incarnation};
     value_home_sweep(home);
 }
 

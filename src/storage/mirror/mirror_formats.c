@@ -11,6 +11,7 @@
 #include "storage/identity.h"
 #include "storage/mirror/mirror_internal.h"
 #include "storage/note.h"
+#include "storage/value_files.h"
 #include "storage/wal_internal.h"
 
 enum {
@@ -168,7 +169,7 @@ static bool mix_blocks(const struct mirror_extent *extent, uint8_t *merged, cons
     return false;
 }
 
-/* ---- notes, and checkpoints ---- */
+/* ---- notes, checkpoints and value files ---- */
 
 static bool take_whole(const struct mirror_extent *extent, uint8_t *merged, bool first_is_whole, bool second_is_whole)
 {
@@ -238,6 +239,12 @@ static bool merge_checkpoint(const struct mirror_extent *extent, uint8_t *merged
     return take_whole(extent, merged, frame_is_whole(&place, extent->copies[0]),
                       frame_is_whole(&place, extent->copies[1])) ||
            mix_blocks(extent, merged, &(struct unit){0, extent->size, frame_is_whole, &place});
+}
+
+static bool merge_values(const struct mirror_extent *extent, uint8_t *merged)
+{
+    return take_whole(extent, merged, value_block_is_whole(extent->name, extent->offset, extent->copies[0]),
+                      value_block_is_whole(extent->name, extent->offset, extent->copies[1]));
 }
 
 /* ---- the log ---- */
@@ -356,7 +363,7 @@ static const struct format {
     {"new", ENDS_NUMBER, NULL},
     {"checkpoint-", ENDS_ANYHOW, merge_checkpoint},
     {"damaged-", ENDS_ANYHOW, NULL},
-    {"values-", ENDS_ANYHOW, NULL},
+    {"values-", ENDS_ANYHOW, merge_values},
     {"groups", ENDS_THERE, merge_groups},
     {"joined", ENDS_THERE, merge_joined},
     {"identity", ENDS_THERE, merge_identity},
@@ -394,12 +401,16 @@ bool mirror_is_unfinished(const char *name)
     return strncmp(name, "new-", 4) == 0 || ends_with(name, ".tmp") || ends_with(name, ".new");
 }
 
-/* A checkpoint may be larger than the memory, so it is judged frame by frame. */
+/* A checkpoint may be larger than the memory, so it is judged frame by frame, and a value file block by block. */
 void mirror_extent_at(struct mirror_extent *extent, uint64_t offset, uint64_t file_size)
 {
     const struct format *format = format_of(extent->name);
     extent->offset = 0;
     extent->size = file_size;
+    if (format != NULL && format->merge == merge_values) {
+        extent->offset = offset - offset % MIRROR_BLOCK;
+        extent->size = MIRROR_BLOCK;
+    }
     if (format != NULL && format->merge != NULL && format->merge != merge_checkpoint)
         return;
     extent->size = FILE_HEAD_SIZE;

@@ -25,7 +25,7 @@ static unsigned damage_files(uint32_t id)
     unsigned count = 0;
     for (struct disk_testing_file *file = disk->files; file < disk->files + DISK_TESTING_FILES_MAX; file++) {
         if (file->used && strncmp(file->name, "values-", strlen("values-")) == 0) {
-            file->seen[8] ^= 1;
+            file->seen[0] ^= 1;
             count++;
         }
     }

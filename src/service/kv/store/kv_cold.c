@@ -83,8 +83,8 @@ bool cold_move(struct kv_cold *cold, struct cold_value *value)
 {
     const struct cold_door *door = cold->cache->door;
     bool was_cold = value->body == nullptr;
-    uint64_t place = door->put(door->context, was_cold ? cold_bytes(cold, value)
-                                                       : span_of(value->body->bytes, value->size));
+    uint64_t place = door->put(door->context,
+                               was_cold ? cold_bytes(cold, value) : span_of(value->body->bytes, value->size));
     if (place == 0)
         return false;
     door->release(door->context, value->place, value->size);

@@ -23,8 +23,8 @@ struct cold_value {
 /* A pass over all entries (kv_cool.c). */
 struct cooling {
     bool running;
-    bool reclaims;       /* it began after the node had asked for that */
-    bool has_spared;     /* it has left a value in memory because there was room */
+    bool reclaims;   /* it began after the node had asked for that */
+    bool has_spared; /* it has left a value in memory because there was room */
     uint32_t db;
     uint64_t position;   /* the hash of the next entry */
     uint64_t index;      /* of the last update before it began */

@@ -419,8 +419,8 @@ static void become_string(struct kv *kv, struct spot *spot, struct entry *entry,
 }
 
 /* Makes the key a string of that size and deadline, whose bytes the caller fills; with `keep`, it begins with what the
- * old string and the new one have in common. With `shared`, it becomes a stub of that value instead. NULL when the limit
- * or the heap do not allow it. */
+ * old string and the new one have in common. With `shared`, it becomes a stub of that value instead. NULL when the
+ * limit or the heap do not allow it. */
 static struct entry *shape(struct kv *kv, struct spot *spot, size_t value_size, int64_t deadline_ms, bool keep,
                            struct cold_value *shared, uint64_t bytes_max)
 {
