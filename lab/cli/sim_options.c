@@ -169,10 +169,6 @@ static const char *take_breaks(void *field, const struct option *option, const c
 
 #define AT(field) OPTION_AT(struct sim_options, field)
 
-enum {
-    REPLAYED = 18
-}; /* so many of them change what happens in a run, so they belong to the command that replays it */
-
 static const struct option sim_table[] = {
     {"nodes", 0, OPTION_NUMBER, "N", AT(campaign.world.node_count), 1, NODES_MAX, .help = "how many nodes there are"},
     {"founders", 0, OPTION_NUMBER, "N", AT(campaign.world.founders), 0, NODES_MAX,
@@ -238,6 +234,14 @@ static const struct option sim_table[] = {
     PICTURE_OPTIONS("sim", struct sim_options, pictures),
     {0}};
 
+/* The options up to `break` change what happens in a run, so they belong to the command that replays it. */
+static bool is_replayed(const struct option *option)
+{
+    while (option->name != nullptr && option->take != take_breaks)
+        option++;
+    return option->name != nullptr;
+}
+
 static void add_to_replay(void *into, const struct option *option, const char *value)
 {
     struct sim_options *options = into;
@@ -247,9 +251,9 @@ static void add_to_replay(void *into, const struct option *option, const char *v
                             strcmp(option->name, "k") == 0 || strcmp(option->name, "dead") == 0;
     options->given.time |= strcmp(option->name, "time") == 0;
     options->given.dead |= strcmp(option->name, "dead") == 0;
-    if (option - sim_table < REPLAYED && strcmp(option->name, "faults") != 0 && strcmp(option->name, "break") != 0)
+    if (is_replayed(option) && strcmp(option->name, "faults") != 0 && strcmp(option->name, "break") != 0)
         options->shaping = option->name;
-    if (option - sim_table < REPLAYED)
+    if (is_replayed(option))
         snprintf(options->replay + length, sizeof options->replay - length, " --%s%s%s", option->name,
                  option->kind == OPTION_ON ? "" : " ", option->kind == OPTION_ON ? "" : value);
 }
