@@ -69,7 +69,9 @@ def waiters_outlive_other_nodes(cluster):
 def calls_execute_once(cluster):
     far = 3  # groups are numbered as they are created
     for round_, dies in enumerate((3, 1, 2, 1)):
-        view_is(cluster, 1, "one", [1])
+        # A node that carries an answer back enters the view too, so the view is not always [1].
+        until("node 1 is in the view of one",
+              lambda: cluster.ask(1, "GROUP.ASK", "one", "VIEW") in ([1], [1, 2], [1, 3], [1, 2, 3]))
         line = Line(cluster, 1, *[f"GROUP.ASK one CALL {far} far:n"] * 50)
         assert [line.hear() for _ in range(50)][-1] == 50 * round_ + 50
         cluster.kill(dies)

@@ -4,8 +4,8 @@
  * The callee keeps each caller's last number and answer, so it executes once (Birrell and Nelson, "Implementing Remote
  * Procedure Calls", TOCS 1984, section 3.2), whoever leads on either side.
  *
- * A group hears words from its own members only. Between groups that mask crashes, a node that is no member sends the
- * word to one that is, or in a sharded cluster says it through a remote member.
+ * A group hears words from its own members only. Between groups that mask crashes, a node that is no member says the
+ * word through a remote member, and so enters the view. If it can have none, it sends the word to a member.
  * Where either masks lies nothing is passed on: each node that belongs to both says in one what
  * its own copy of the other holds, so there must be 2k+1 such nodes. */
 #include "node/speech/speech_internal.h"
