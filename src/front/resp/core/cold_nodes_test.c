@@ -84,7 +84,8 @@ static void an_update_of_a_damaged_value_is_executed_again(void **)
 
 static void without_the_rule_the_damage_is_served(void **)
 {
-    found_with(RULE_LIST(COLD_DAMAGE_SERVED));
+    static const char *const rules_off[] = {COLD_DAMAGE_SERVED, nullptr};
+    found_with(rules_off);
     assert_int_equal(damage_files(1), 1);
     ask(client, "BITCOUNT k", ":0");
 }
