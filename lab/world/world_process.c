@@ -15,6 +15,7 @@
 #include "base/panic.h"
 #include "base/time.h"
 #include "lab/world/workload/workload.h"
+#include "lab/world/world_cache.h"
 #include "lab/world/world_clocks.h"
 #include "lab/world/world_desk.h"
 #include "lab/world/world_fatal_entry.h"
@@ -216,18 +217,6 @@ static void run_backwards(void *context, node_job *job, void *job_context, uint3
         job(job_context, --count);
 }
 
-/* The first node keeps no string in memory, and a third of the others keep all. */
-static struct node_cache draw_cache(const struct process *process)
-{
-    struct random dice = world_dice(process->world->options.seed, KEY_CACHE, process->place, 0);
-    struct node_cache cache = {.is_bounded = process->place == 0 || random_chance(&dice, 2, 3)};
-    if (process->place > 0) {
-        cache.value_bytes_min = (const uint32_t[]){0, 8, 128}[random_below(&dice, 3)];
-        cache.heap_bytes = random_chance(&dice, 1, 2) ? 0 : random_below(&dice, 1 << 20);
-    }
-    return cache;
-}
-
 static void options_fill(struct process *process)
 {
     struct world *world = process->world;
@@ -278,7 +267,7 @@ static void options_fill(struct process *process)
     process->options.log_bytes = short_log ? 64 << 10 : 1 << 20;
     process->options.increment_data_bytes_min = world->options.increments;
     if (world->options.cold)
-        process->options.cache = draw_cache(process);
+        process->options.cache = cache_draw(process);
     process->options.window = 256;
     process->options.working_bytes = NODE_WORKING_BYTES;
     process->options.peer_output_bytes_max = 1 << 20;
@@ -737,7 +726,7 @@ static int64_t turn_jitter_ns(struct process *process)
     return process->world->options.calm ? 0 : (int64_t)(key & 1023);
 }
 
-void process_run(struct process *process)
+static void run(struct process *process)
 {
     struct world *world = process->world;
     if (!process->up || process->wake_at_ns != world->now_ns)
@@ -776,6 +765,15 @@ void process_run(struct process *process)
     }
     world->stepping = NULL;
     moments_rest(process, false);
+}
+
+void process_run(struct process *process)
+{
+    if (cache_guard(process, run))
+        return;
+    if (process->mirror == NULL || !mirrored_dies(process))
+        fail_process(process);
+    process->world->stepping = NULL;
 }
 
 void process_timer(struct process *process)

@@ -12,8 +12,7 @@ struct cold_door {
     void *context;
     /* Copies the value, and returns its place. 0: there is no room for now. */
     uint64_t (*put)(void *context, struct span value);
-    /* Waits for the disk. If the value is damaged, `out` gets zeros and the node stops. Nothing that the service does
-     * from then on leaves the node. */
+    /* Waits for the disk. If the value is damaged, it does not return: the node's process ends. */
     void (*read)(void *context, uint64_t place, uint8_t *out, size_t size);
     void (*release)(void *context, uint64_t place, size_t size);
     /* True if the place keeps much dead space from being freed, so that its value should be put elsewhere. */

@@ -239,7 +239,10 @@ struct node_options {
     /* Values leave the memory while a service uses more than `heap_bytes` (contract/cold.h). The host may change that
      * figure at any time. */
     struct node_cache {
-        bool is_bounded;
+        /* Ends the process as a crash would, because a command has met a damaged value; node_failure has the reason. It
+         * must not return. NULL: all values stay in memory. */
+        void (*halt)(void *context);
+        void *context;
         uint32_t value_bytes_min;
         uint64_t heap_bytes;
     } cache;

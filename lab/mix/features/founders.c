@@ -43,6 +43,7 @@ static void start_empty(struct founder *founder, const struct process *process, 
         founder->peers[i] = i + 1 + (i + 1 >= process->id);
     struct node_options *options = &founder->options;
     *options = process->options;
+    options->cache = (struct node_cache){0};
     options->groups = &founder->spec;
     options->disk = &founder->disk.door;
     options->peers = founder->peers;

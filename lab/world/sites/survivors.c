@@ -28,6 +28,7 @@ static struct survivor *copy_of(const struct process *process, struct heap *heap
     survivor->options.disk = &survivor->disk.door;
     survivor->options.init = survivor->options.checks_members = false;
     survivor->options.memory_bytes = 0;
+    survivor->options.cache = (struct node_cache){0};
     survivor->options.last_resort = NULL;
     survivor->options.crew = (struct crew_door){0};
     return survivor;

@@ -438,13 +438,22 @@ void host_node_options(struct node_options *out, struct group_spec *first, uint6
     out->wall_ns = clock_wall_ns();
 }
 
-/* In builds for tests, LOCKSTEP_PLANTED_CACHE gives the bytes that a service may use before strings go cold. */
-static void plant_cache([[maybe_unused]] struct node_options *node)
+#ifdef LOCKSTEP_ADVERSARY
+static void halt(void *context)
+{
+    struct real_host *host = context;
+    host_fail(host, node_failure(host->node));
+    _exit(EXIT_FAILURE);
+}
+#endif
+
+/* In builds for tests, LOCKSTEP_PLANTED_CACHE gives the bytes that a service may use before values go cold. */
+static void plant_cache([[maybe_unused]] struct real_host *host)
 {
 #ifdef LOCKSTEP_ADVERSARY
     const char *bytes = getenv("LOCKSTEP_PLANTED_CACHE");
     if (bytes != NULL)
-        node->cache = (struct node_cache){.is_bounded = true, .heap_bytes = strtoull(bytes, NULL, 10)};
+        host->node_options.cache = (struct node_cache){.halt = halt, .context = host, .heap_bytes = strtoull(bytes, NULL, 10)};
 #endif
 }
 
@@ -492,7 +501,7 @@ static void fill_node_options(struct real_host *host, uint64_t identity)
     node->wal_segment_bytes = segment_bytes(host, node->log_bytes, node->memory_bytes);
     host->spec.tuning.checkpoint_log_bytes = node->log_bytes / 4;
     node->increment_data_bytes_min = 4 << 20; /* a whole checkpoint of less takes some milliseconds */
-    plant_cache(node);
+    plant_cache(host);
     node->scrub_interval_ns = options->gateway ? 0 : options->scrub_interval_ns;
     node->scrub_rate_bytes = options->scrub_rate_bytes;
     node->request_timeout_ns = options->request_timeout_ns;

@@ -1,16 +1,15 @@
 /* Gives services the door to their cold values (contract/cold.h), and keeps those in value files
  * (storage/value_files.h).
  *
- * The files hold nothing that the checkpoints and the log lack. So a node that cannot read a value begins anew on its
- * own directory, even if it is alone. */
-#include <string.h>
-
+ * The files hold nothing that the checkpoints and the log lack. So a node that cannot read a value halts, and its next
+ * start loses nothing, even if it is alone. The command that wanted the value cannot go on without it, and cannot be
+ * taken back. */
 #include "base/array.h"
 #include "base/compare.h"
 #include "base/error.h"
+#include "base/panic.h"
 #include "base/time.h"
 #include "node/capabilities.h"
-#include "node/cold/cold_rules.h"
 #include "node/part.h"
 #include "storage/value_files.h"
 
@@ -76,15 +75,13 @@ static void read_value(void *context, uint64_t place, uint8_t *out, size_t size)
     node->counters.cold_reads++;
     if (result == OK)
         return;
-    memset(out, 0, size);
-    if (rule_is_off(member->spec, COLD_DAMAGE_SERVED))
-        return;
     node->begins_anew |= !node->failed;
     node_fail(node,
-              "a value of group %s could not be read back from its file values-* (%s). The node must start again to "
-              "get it from its checkpoint and its log. A server does that by itself",
+              "a value of group %s could not be read back from its file values-* (%s). Nothing is lost: start the node "
+              "again, and it gets the value from its checkpoint and its log",
               member->spec->name, result);
-    node_fall_silent(node);
+    node->options->cache.halt(node->options->cache.context);
+    invariant(false, "COLD a host that halts does not return");
 }
 
 static void release(void *context, uint64_t place, size_t size)
@@ -102,7 +99,7 @@ static bool is_leaving(void *context, uint64_t place)
 /* Members that must write equal checkpoints keep all in memory. */
 static bool has_door(const struct member *member)
 {
-    return member->node->options->cache.is_bounded && member->memory != nullptr &&
+    return member->node->options->cache.halt != nullptr && member->memory != nullptr &&
            group_can(member->spec)->checkpoint_alone;
 }
 
@@ -229,7 +226,6 @@ static const char *member_check(struct member *member)
 
 const struct node_part cold_part = {
     .name = "cold",
-    .rules = RULE_LIST(COLD_DAMAGE_SERVED),
     .member_check = member_check,
     .node_state_size = sizeof(struct cold),
     .member_state_size = sizeof(struct member_cold),

@@ -69,25 +69,6 @@ void node_fail(struct node *node, const char *format, const char *what, int erro
     snprintf(node->failure, sizeof(node->failure), format, what, error_text(error));
 }
 
-static void ignore_answer(void *, uint64_t, const struct answer *)
-{
-}
-
-static void ignore_tie(void *, uint64_t, enum tie_news, struct span)
-{
-}
-
-void node_fall_silent(struct node *node)
-{
-    for (struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++)
-        peer->connected = peer->on_demand = false;
-    for (struct node_door *door = node->doors; door < node->doors + NODE_DOORS_MAX; door++) {
-        door->answer = ignore_answer;
-        door->tied = ignore_tie;
-        door->notices_wanted = 0;
-    }
-}
-
 void member_fail_to_read(const struct member *member, int error)
 {
     struct node *node = member->node;

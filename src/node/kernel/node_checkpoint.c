@@ -266,8 +266,6 @@ void member_checkpoint_drive(struct member *member)
         size_t bytes = piece_bytes(member);
         if (state->piece.size == 0)
             lay_out(member, bytes);
-        if (member->node->failed) /* the piece may have a value that could not be read */
-            return;
         bool empty = add_piece(member, bytes, &result);
         if (result == 0 && empty && state->service_done) {
             close_service(member);

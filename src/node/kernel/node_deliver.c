@@ -191,7 +191,7 @@ static void execute_update(struct member *member, const struct effect_deliver *d
     node->counters.updates++;
     if (index % COMMAND_SAMPLING == 0)
         PARTS_CALL(samples, member, command->whole, false);
-    if (node->observer.applied != NULL && !member->role->is_silent && !node->failed)
+    if (node->observer.applied != NULL && !member->role->is_silent)
         node->observer.applied(node->observer.context, member->spec->group, &delivery);
     if (deliver->result) queue_result(member, deliver->tag);
 }
@@ -487,11 +487,7 @@ bool node_read_local(struct node *node, uint32_t group, struct span command, str
         return false;
     if (member->protocol->traits.reads == READS_WITH_BYTES)
         return false;
-    size_t before = reply->size;
-    bool is_read = member_read(member, command, member_time_ns(member), node->options->id, reply);
-    if (node->failed) /* perhaps in this read, at a damaged value */
-        reply->size = before;
-    return is_read && !node->failed;
+    return member_read(member, command, member_time_ns(member), node->options->id, reply);
 }
 
 bool node_copy_index(const struct node *node, uint32_t group, uint64_t *index)

@@ -442,8 +442,6 @@ static inline void node_answer(struct node *node, uint64_t cookie, const struct 
         door->answer(door->context, cookie, answer);
 }
 void node_fail(struct node *node, const char *format, const char *what, int error);
-/* For a node that has failed, and ends its turn with wrong data: no peer and no client hears of it any more. */
-void node_fall_silent(struct node *node);
 /* Stops the node, because wal_read has failed for a record of this member. */
 void member_fail_to_read(const struct member *member, int error);
 

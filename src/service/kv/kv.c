@@ -112,7 +112,7 @@ static void *kv_create(struct heap *heap, const struct group_spec *spec)
     kv->heap = heap;
     kv->spec = spec;
     kv->pool = (struct item_pool){.heap = heap, .cold = &kv->cold};
-    kv->cold = (struct kv_cold){.heap = heap, .cache = &kv->memory.cache};
+    kv->cold = (struct kv_cold){.heap = heap, .cache = &kv->memory.cache, .hash_key = spec->hash_key};
     list_init(&kv->cold.bodies);
     buffer_init(&kv->read_keys, heap);
     buffer_init(&kv->notices, heap);
@@ -311,11 +311,8 @@ static uint64_t digest_entry(struct kv *kv, uint64_t digest, const struct entry 
         return hash_mix(digest, entry_cold_value(entry)->hash);
     if (entry->type == TYPE_STRING)
         return digest_bytes(kv, digest, entry_string(kv, entry));
-    struct items row = entry_items(kv, entry);
-    struct items_cursor cursor = items_from(&row, 0);
-    for (struct item item; items_next(&cursor, &item);)
-        digest = digest_bytes(kv, digest_bytes(kv, digest, item.key), item.value);
-    return digest;
+    const struct items row = entry_items_view(kv, entry);
+    return hash_mix(digest, items_digest(&row, kv->spec->hash_key));
 }
 
 /* The digest covers everything that the future depends on: each entry, in the order of its table, and the time. */

@@ -1,18 +1,20 @@
-/* Cold values at three whole nodes, of which the first keeps no string in memory. */
-#include "node/cold/cold_rules.h"
+/* Cold values at three whole nodes, of which the first keeps no value in memory. */
 #include "testing/front_nodes_testing.h"
 
 static struct connection *client;
 
-static void found_with(const char *const *rules_off)
+static jmp_buf landing;
+
+static void halt(void *)
+{
+    longjmp(landing, 1);
+}
+
+static void found(void)
 {
     prepare(0);
-    for (uint32_t id = 1; id <= NODES; id++) {
-        bench_machine(bench, id)->options.allow_ablations = true;
-        bench_machine(bench, id)->spec.rules_off = rules_off;
-    }
-    bench_machine(bench, 1)->options.cache.is_bounded = true;
-    bench_machine(bench, 2)->options.cache = (struct node_cache){.is_bounded = true, .heap_bytes = 8 << 20};
+    bench_machine(bench, 1)->options.cache = (struct node_cache){.halt = halt};
+    bench_machine(bench, 2)->options.cache = (struct node_cache){.halt = halt, .heap_bytes = 8 << 20};
     start_and_join(true);
     client = connect_to(1);
     ask(client, "SET k value", "+OK");
@@ -34,7 +36,7 @@ static unsigned damage_files(uint32_t id)
 
 static void data_that_fits_writes_no_file(void **)
 {
-    found_with(nullptr);
+    found();
     ask(client, "GET k;GET k", "$5 value $5 value");
     assert_int_equal(node_counters(node_at(1))->cold_reads, 1);
     assert_int_equal(damage_files(2), 0);
@@ -44,20 +46,11 @@ static void data_that_fits_writes_no_file(void **)
 
 static void expect_silent_stop(const char *commands)
 {
-    found_with(nullptr);
     assert_int_equal(damage_files(1), 1);
-    send_to(client, commands);
-    for (int turns = 0; node_failure(node_at(1)) == nullptr; turns++) {
-        assert_true(turns < 100);
-        bench->now_ns += NS_PER_MS;
-        (void)front_turn(fronts[1], bench->now_ns, bench->now_ns);
-        for (uint32_t id = 1; id <= NODES; id++) {
-            machine_turn(bench_machine(bench, id));
-            (void)node_write(node_at(id));
-            for (uint32_t to = 1; to <= NODES; to++)
-                if (to != id && node_failure(node_at(1)) == nullptr)
-                    (void)bench_carry(bench, id, to);
-        }
+    if (setjmp(landing) == 0) {
+        send_to(client, commands);
+        pass(100);
+        fail_msg("%s has not noticed the damage", commands);
     }
     assert_true(node_begins_anew(node_at(1)));
     assert_int_equal(connection_output(client).size, 0);
@@ -71,6 +64,7 @@ static void expect_silent_stop(const char *commands)
 
 static void a_read_of_a_damaged_value_gets_no_answer(void **)
 {
+    found();
     expect_silent_stop("GET k");
     ask(client, "GET k", "$5 value");
     assert_int_equal(damage_files(1), 1);
@@ -78,21 +72,22 @@ static void a_read_of_a_damaged_value_gets_no_answer(void **)
 
 static void an_update_of_a_damaged_value_is_executed_again(void **)
 {
+    found();
     expect_silent_stop("APPEND k s");
     ask(client, "GET k", "$6 values");
 }
 
-static void without_the_rule_the_damage_is_served(void **)
+static void a_script_that_meets_a_damaged_leaf_is_executed_once(void **)
 {
-    static const char *const rules_off[] = {COLD_DAMAGE_SERVED, nullptr};
-    found_with(rules_off);
-    assert_int_equal(damage_files(1), 1);
-    ask(client, "BITCOUNT k", ":0");
+    found();
+    ask(client, "DEL k;HSET h f 1", ":1 :1");
+    expect_silent_stop("EVAL redis.call([[INCR]],[[n]])return(redis.call([[HINCRBY]],[[h]],[[f]],1)) 0");
+    ask(client, "GET n;HGET h f", "$1 1 $1 2");
 }
 
 static void the_files_go_with_their_group(void **)
 {
-    found_with(nullptr);
+    found();
     ask(client, "DEL k;GROUP.CREATE g PROTOCOL raft PREFIX g:", ":1 +OK");
     pass(3000);
     ask(client, "SET g:k value", "+OK");
@@ -109,7 +104,7 @@ int main(void)
         cmocka_unit_test_teardown(data_that_fits_writes_no_file, tear_down),
         cmocka_unit_test_teardown(a_read_of_a_damaged_value_gets_no_answer, tear_down),
         cmocka_unit_test_teardown(an_update_of_a_damaged_value_is_executed_again, tear_down),
-        cmocka_unit_test_teardown(without_the_rule_the_damage_is_served, tear_down),
+        cmocka_unit_test_teardown(a_script_that_meets_a_damaged_leaf_is_executed_once, tear_down),
         cmocka_unit_test_teardown(the_files_go_with_their_group, tear_down),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);

@@ -9,8 +9,11 @@
  * that is how checkpoints, COPY and the undoing of a script keep an old version. What a row holds and counts for is a
  * function of its items, never of how it came about.
  *
+ * A block may be cold (kv_cold.h). Whatever returns or changes an item may then wait for the disk; counting, copying
+ * and clearing never do.
+ *
  * Nothing here fails: the user has seen to room in the heap (kv_call_room). Spans and cursors are valid until their row
- * changes, and what is put into a row must not lie in it. */
+ * changes or a block of it goes cold, and what is put into a row must not lie in it. */
 #ifndef LOCKSTEP_SERVICE_KV_ITEMS_H
 #define LOCKSTEP_SERVICE_KV_ITEMS_H
 
@@ -32,7 +35,7 @@ struct item_pool {
     struct item_branch *garbage;
     uint64_t discarded; /* rows, or parts of them, that became garbage; for its owner to set back */
     struct item_usage usage;
-    struct kv_cold *cold; /* kv_cold.h; NULL: no entry of this pool is a stub */
+    struct kv_cold *cold; /* kv_cold.h; NULL: nothing of this pool goes cold */
 };
 
 /* Empty: {pool}. */
@@ -75,6 +78,13 @@ uint64_t items_count(const struct items *items);
 uint64_t items_bytes(const struct items *items);
 
 struct item items_at(const struct items *items, uint64_t rank);
+
+/* The first item's key, or at least ITEMS_KEY_START_MIN bytes of it. It counts like items_at, and needs no disk. */
+struct span items_first_key_start(const struct items *items);
+enum { ITEMS_KEY_START_MIN = 64 };
+
+/* Equal for rows with the same items. It counts as no work, and needs no disk. */
+uint64_t items_digest(const struct items *items, const uint64_t hash_key[2]);
 
 /* In a row of ascending keys: `rank` is that of the first item whose key is not less, or the count. True when its key
  * is equal; then it is in `found`, unless that is NULL. */
@@ -126,6 +136,16 @@ struct items_block items_block_at(const struct items *items, uint64_t rank);
 struct items_block items_block_at_byte(const struct items *items, uint64_t offset);
 /* Labels the block that has the item of that rank. The row must not lodge. */
 void items_label(const struct items *items, uint64_t rank, uint64_t label);
+
+/* Of the block that has the item of a rank. */
+struct items_residence {
+    uint64_t end; /* the rank behind it */
+    uint64_t bytes;
+    struct cold_value *value; /* NULL: it has no place outside the memory */
+};
+struct items_residence items_residence_at(const struct items *items, uint64_t rank);
+/* Makes that block cold, also for the rows that share its parent. The row must not lodge. False: there is no room. */
+bool items_cool(struct items *items, uint64_t rank);
 
 /* Stands between two items. A step costs O(1). */
 struct items_cursor {

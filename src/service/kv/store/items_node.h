@@ -8,6 +8,10 @@
  *
  * A leaf is over LEAF_BYTES only if it has one item. One that lodges has no room for a label.
  *
+ * A leaf that has gone cold (kv_cold.h) is replaced by a *stub*, in the one parent through which it was reached. The
+ * stub has the same head, and all that a parent needs to know of a child. So only a look at the items needs the disk.
+ * Rows that are in memory pay nothing for this but the test of a bit.
+ *
  * A search should not visit the children that it passes over, since each visit misses the cache. So a branch has eight
  * bytes of each child's first key. Where those keys all begin alike, as paths do, it stores that *stem* once, and the
  * eight bytes are those behind it. A key that ends before them is taken to go on with zeros. */
@@ -15,6 +19,7 @@
 #define LOCKSTEP_SERVICE_KV_ITEMS_NODE_H
 
 #include "service/kv/store/items.h"
+#include "service/kv/store/kv_cold.h"
 
 enum {
     LEAF_BYTES = 1500,
@@ -22,19 +27,29 @@ enum {
     BRANCH_CHILDREN = 30,
     BRANCH_SPARE = 2, /* an item that lands inside a full leaf makes three of it */
     STEM_MAX = 63,
+    KEY_START_MAX = STEM_MAX + 8, /* of a first key, that a branch looks at */
 };
 
 struct item_node {
     uint32_t users; /* 0: a leaf that lodges */
     uint16_t count; /* items or children */
     uint8_t height; /* 0: a leaf */
-    bool is_labelled;
+    bool is_labelled : 1, is_stub : 1;
 };
 
 struct item_leaf {
     struct item_node node;
     uint32_t size; /* of the items */
     uint16_t offsets[];
+};
+
+struct item_stub {
+    uint8_t head[sizeof(struct item_leaf)]; /* the leaf's, with users and marks of its own */
+    uint8_t key_size;
+    struct kv_cold *cold; /* a row that is only read has no pool */
+    struct cold_value value;
+    uint8_t label[sizeof(uint64_t)];
+    uint8_t key[]; /* the start of the first item's */
 };
 
 struct item_child {
@@ -54,6 +69,19 @@ struct item_branch {
 static inline struct item_leaf *as_leaf(const struct item_node *node)
 {
     return (struct item_leaf *)(uintptr_t)node;
+}
+
+static inline struct item_stub *as_stub(const struct item_node *node)
+{
+    return (struct item_stub *)(uintptr_t)node;
+}
+
+const struct item_node *stub_fetch(const struct item_node *stub);
+
+/* The leaf, or the one that a stub stands for, whose users and marks mean nothing. It may wait for the disk. */
+static inline const struct item_node *leaf_fetch(const struct item_node *node)
+{
+    return node->is_stub ? stub_fetch(node) : node;
 }
 
 static inline struct item_branch *as_branch(const struct item_node *node)
@@ -100,7 +128,7 @@ static inline size_t leaf_block_size(uint64_t bytes)
 
 static inline uint8_t *leaf_label(struct item_leaf *leaf)
 {
-    return leaf_data(leaf) + leaf->size;
+    return leaf->node.is_stub ? as_stub(&leaf->node)->label : leaf_data(leaf) + leaf->size;
 }
 
 /* `place` may be the count. */
@@ -124,11 +152,18 @@ static inline uint64_t prefix_of(struct span key)
     return key.size == 0 ? 0 : item_key_number(key, 0, 8);
 }
 
-static inline struct span first_key(const struct item_node *node)
+static inline const struct item_node *first_leaf(const struct item_node *node)
 {
     while (node->height > 0)
         node = as_branch(node)->children[0].node;
-    return leaf_item(node, 0).key;
+    return node;
+}
+
+/* It may end after KEY_START_MAX bytes. */
+static inline struct span first_key(const struct item_node *node)
+{
+    node = first_leaf(node);
+    return node->is_stub ? span_of(as_stub(node)->key, as_stub(node)->key_size) : leaf_item(node, 0).key;
 }
 
 /* How many bytes of a branch's stem a key begins with. */

@@ -25,7 +25,15 @@ struct item items_at(const struct items *items, uint64_t rank)
 {
     const struct item_node *leaf = leaf_at(items->root, &rank);
     count_descent(items, 1, 0);
-    return leaf_item(leaf, rank);
+    return leaf_item(leaf_fetch(leaf), rank);
+}
+
+struct span items_first_key_start(const struct items *items)
+{
+    static_assert((int)KEY_START_MAX >= ITEMS_KEY_START_MIN);
+    invariant(items->root != NULL, "ITEMS an empty row has no first key");
+    count_descent(items, 1, 0);
+    return first_key(items->root);
 }
 
 static inline uint64_t word_at(const uint8_t *bytes)
@@ -52,18 +60,29 @@ static inline int compare(struct span stored, const struct item_key *key)
     return span_compare(span_of(stored.data + key->head_size, stored.size - key->head_size), key->tail);
 }
 
-static bool begins_behind(const struct item_child *child, const struct item_key *key, uint64_t prefix)
-{
-    if (child->prefix != prefix)
-        return child->prefix > prefix;
-    return compare(first_key(child->node), key) > 0;
-}
-
 static inline uint8_t key_byte(const struct item_key *key, size_t at)
 {
     if (at < key->head_size)
         return key->head[at];
     return at - key->head_size < key->tail.size ? key->tail.data[at - key->head_size] : 0;
+}
+
+static bool has_start(const struct item_key *key, struct span start)
+{
+    size_t size = 0;
+    while (size < start.size && key_byte(key, size) == start.data[size])
+        size++;
+    return size == start.size;
+}
+
+static bool begins_behind(const struct item_child *child, const struct item_key *key, uint64_t prefix)
+{
+    if (child->prefix != prefix)
+        return child->prefix > prefix;
+    const struct item_node *leaf = first_leaf(child->node);
+    if (leaf->is_stub && as_stub(leaf)->key_size == KEY_START_MAX && has_start(key, first_key(leaf)))
+        leaf = stub_fetch(leaf);
+    return compare(first_key(leaf), key) > 0;
 }
 
 /* What to compare with the prefixes of a branch that has a stem. A key without that stem is before or behind all. */
@@ -122,7 +141,7 @@ bool items_search(const struct items *items, const struct item_key *key, uint64_
     if (items->root == NULL)
         return false;
     count_descent(items, 3, key->tail.size / 16);
-    const struct item_node *leaf = leaf_of(items->root, key, rank);
+    const struct item_node *leaf = leaf_fetch(leaf_of(items->root, key, rank));
     size_t low = 0, high = leaf->count;
     while (low < high) {
         size_t middle = (low + high) / 2;
@@ -150,7 +169,7 @@ static inline struct item cursor_item(struct items_cursor *cursor, uint64_t rank
     count_work(cursor->pool, STEPS_AN_ITEM);
     if (cursor->leaf == NULL || place >= cursor->leaf->count) {
         place = rank;
-        cursor->leaf = leaf_at(cursor->root, &place);
+        cursor->leaf = leaf_fetch(leaf_at(cursor->root, &place));
         cursor->leaf_rank = rank - place;
     }
     return leaf_item(cursor->leaf, place);
@@ -229,7 +248,8 @@ static void check(const struct item_node *node)
     invariant(node->users > 0 && node->count > 0, "ITEMS a node is used, and not empty");
     if (node->height == 0) {
         invariant(node->count == 1 || bytes_below(node) <= LEAF_BYTES, "ITEMS a large item is alone in its leaf");
-        invariant(leaf_block_size(bytes_below(node)) <= heap_size_of(node), "ITEMS a leaf fits its block");
+        invariant(node->is_stub || leaf_block_size(bytes_below(node)) <= heap_size_of(node),
+                  "ITEMS a leaf fits its block");
         return;
     }
     uint64_t count = 0, bytes = 0;

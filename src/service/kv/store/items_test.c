@@ -1,6 +1,6 @@
 /* Rows of items beside a plain array. */
 #include "base/test_seed.h"
-#include "service/kv/kv_test.h"
+#include "service/kv/store/kv_shelf_test.h"
 
 enum { MODEL_MAX = 20000, VALUE_MAX = 70000, PATH_HEAD = 40 };
 
@@ -15,6 +15,7 @@ struct model {
 };
 
 static uint8_t noise[VALUE_MAX + 256];
+static const uint64_t hash_key[2] = {1, 2};
 
 static struct span value_of(struct plain plain)
 {
@@ -51,6 +52,7 @@ static void agree(const struct model *model, unsigned head)
     for (size_t i = model->count; items_previous(&cursor, &item);)
         assert_int_equal(item_key_number(item.key, head, 4), model->plain[--i].number);
     assert_int_equal(items_bytes(&anew), items_bytes(&model->items));
+    assert_int_equal(items_digest(&anew, hash_key), items_digest(&model->items, hash_key));
     items_clear(&anew);
 }
 
@@ -83,11 +85,23 @@ static void change(struct model *model, struct random *random, unsigned head, bo
     }
 }
 
-static void test_rows_and_their_copies_follow_the_model(void **state)
+/* Between changes, as in a service. */
+static void cool_some(struct items *items, struct random *random)
 {
-    (void)state;
+    struct kv_cold *cold = items->pool->cold;
+    if (cold == NULL || items->root == NULL)
+        return;
+    uint64_t rank = random_below(random, items_count(items));
+    if (items_residence_at(items, rank).value == NULL)
+        assert_true(items_cool(items, rank));
+    for (int drops = 0; drops < 4; drops++)
+        (void)cold_drop_body(cold);
+    (void)items_compact(items, rank);
+}
+
+static void follow_the_model(struct item_pool pool)
+{
     static struct model model, copy;
-    struct item_pool pool = {.heap = heap_create_system(1 << 30)};
     struct random random;
     random_seed(&random, test_seed("items_test"));
     for (size_t i = 0; i < sizeof noise; i++)
@@ -95,8 +109,10 @@ static void test_rows_and_their_copies_follow_the_model(void **state)
     for (unsigned head = 0; head <= PATH_HEAD; head = head == 0 ? 8 : head * 5) {
         model = copy = (struct model){.items.pool = &pool};
         for (int round = 0; round < 60; round++) {
-            for (int i = 0; i < 1000; i++)
+            for (int i = 0; i < 1000; i++) {
                 change(i % 10 == 0 ? &copy : &model, &random, head, round % 30 < 18);
+                cool_some(i % 7 == 0 ? &copy.items : &model.items, &random);
+            }
             agree(&model, head);
             agree(&copy, head);
             items_clear(&copy.items);
@@ -109,6 +125,22 @@ static void test_rows_and_their_copies_follow_the_model(void **state)
     items_collect(&pool, UINT64_MAX);
     assert_int_equal(heap_used(pool.heap), 0);
     heap_destroy_system(pool.heap);
+}
+
+static void test_rows_and_their_copies_follow_the_model(void **)
+{
+    follow_the_model((struct item_pool){.heap = heap_create_system(1 << 30)});
+}
+
+static void test_they_do_so_while_their_leaves_go_cold(void **)
+{
+    struct service_cache cache = {.door = shelf_open(heap_create_system(1 << 30), 1)};
+    struct kv_cold cold = {.heap = heap_create_system(1 << 30), .cache = &cache, .hash_key = hash_key};
+    list_init(&cold.bodies);
+    follow_the_model((struct item_pool){.heap = cold.heap, .cold = &cold});
+    assert_true(shelf.reads > 100000);
+    assert_int_equal(heap_used(shelf.heap), 0);
+    heap_destroy_system(shelf.heap);
 }
 
 /* At the head, at the tail, and on either side of a place in the middle; then thinned out. */
@@ -136,6 +168,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_rows_and_their_copies_follow_the_model),
+        cmocka_unit_test(test_they_do_so_while_their_leaves_go_cold),
         cmocka_unit_test(test_memory_follows_the_bytes_however_a_row_grows),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,6 @@
 /* Changing a row of items (items.h). A function that takes a node takes over the caller's reference, and returns what
  * stands in its place. */
+#include "base/compare.h"
 #include "base/panic.h"
 #include "service/kv/store/items_node.h"
 
@@ -25,6 +26,8 @@ static size_t release(struct item_pool *pool, struct item_node *node)
         return 0;
     }
     size_t size = heap_size_of(node);
+    if (node->is_stub)
+        cold_end(as_stub(node)->cold, &as_stub(node)->value);
     heap_free(pool->heap, node);
     return size;
 }
@@ -54,7 +57,7 @@ static struct item_node *unshare(struct item_pool *pool, struct item_node *node)
 {
     size_t size = node->height == 0 ? sizeof(struct item_leaf) + bytes_below(node) : sizeof(struct item_branch);
     struct item_node *copy = resize(pool, NULL, node->height == 0 ? leaf_block_size(bytes_below(node)) : size);
-    memcpy(copy, node, size);
+    memcpy(copy, leaf_fetch(node), size);
     copy->users = 1;
     for (size_t i = 0; copy->height > 0 && i < copy->count; i++)
         as_branch(copy)->children[i].node->users++;
@@ -65,7 +68,7 @@ static struct item_node *unshare(struct item_pool *pool, struct item_node *node)
 /* A node that may be written to. Every change of a leaf begins here, so this is where it loses its label. */
 static inline struct item_node *own(struct item_pool *pool, struct item_node *node)
 {
-    if (node->users != 1)
+    if (node->users != 1 || node->is_stub)
         node = unshare(pool, node);
     node->is_labelled = false;
     return node;
@@ -90,7 +93,8 @@ void items_clear(struct items *items)
 size_t items_lodging_size(const struct items *items)
 {
     uint64_t bytes = bytes_below(items->root);
-    return bytes > 0 && bytes <= LODGING_BYTES && items->root->height == 0 ? sizeof(struct item_leaf) + bytes : 0;
+    bool fits = bytes > 0 && bytes <= LODGING_BYTES && items->root->height == 0 && !items->root->is_stub;
+    return fits ? sizeof(struct item_leaf) + bytes : 0;
 }
 
 void items_lodge(struct items *items, struct item_node *place)
@@ -160,10 +164,11 @@ static struct item_node *leaf_erase(struct item_pool *pool, struct item_node *no
     return smaller;
 }
 
-/* Copies the items of `source` from a place on to the end of a leaf, which may be NULL. */
-static struct item_node *leaf_append(struct item_pool *pool, struct item_node *node, struct item_leaf *source,
+/* Copies the items of `other` from a place on to the end of a leaf, which may be NULL. */
+static struct item_node *leaf_append(struct item_pool *pool, struct item_node *node, const struct item_node *other,
                                      size_t from)
 {
+    struct item_leaf *source = as_leaf(leaf_fetch(other));
     size_t place = count_below(node), count = source->node.count - from, skipped = source->offsets[from];
     struct item_leaf *leaf = leaf_open(pool, node, place, count, source->size - skipped);
     for (size_t i = 1; i < count; i++)
@@ -214,7 +219,7 @@ static struct pieces leaf_insert(struct item_pool *pool, struct item_node *node,
         return (struct pieces){2, {leaf_put(pool, NULL, 0, item), node}};
     if (place == node->count)
         return (struct pieces){2, {node, leaf_put(pool, NULL, 0, item)}};
-    struct item_node *high = leaf_append(pool, NULL, as_leaf(node), place);
+    struct item_node *high = leaf_append(pool, NULL, node, place);
     struct item_node *low = leaf_erase(pool, node, place, high->count);
     return (struct pieces){3, {low, leaf_put(pool, NULL, 0, item), high}};
 }
@@ -287,7 +292,10 @@ static bool join(struct item_pool *pool, struct item_branch *branch, size_t plac
     if (branch->node.height == 1) {
         if (pair[0].bytes + pair[1].bytes > LEAF_BYTES * 7 / 8)
             return false;
-        low = leaf_append(pool, low, as_leaf(high), 0);
+        /* Only a tiny leaf is worth a read of the disk. */
+        if (smaller(pair[0].bytes, pair[1].bytes) > LEAF_BYTES / 8 && (low->is_stub || high->is_stub))
+            return false;
+        low = leaf_append(pool, low, high, 0);
     } else {
         if (low->count + high->count > BRANCH_CHILDREN * 3 / 4)
             return false;
@@ -477,11 +485,17 @@ void items_assign(struct items *items, uint64_t rank, struct span value)
     put((uint8_t *)(uintptr_t)leaf_item(*link, rank).value.data, value);
 }
 
+/* A body points to its stub. */
+static bool may_move(const struct item_node *node)
+{
+    return node->users == 1 && !(node->is_stub && as_stub(node)->value.body != NULL);
+}
+
 uint64_t items_compact(struct items *items, uint64_t rank)
 {
     uint64_t within = rank;
     for (struct item_node **link = &items->root;;) {
-        if ((*link)->users != 1)
+        if (!may_move(*link))
             return rank - within + count_below(*link);
         *link = heap_compact(items->pool->heap, *link);
         if ((*link)->height == 0)
@@ -492,7 +506,7 @@ uint64_t items_compact(struct items *items, uint64_t rank)
             continue;
         }
         for (struct item_child *child = branch->children; child < branch->children + branch->node.count; child++)
-            if (child->node->users == 1)
+            if (may_move(child->node))
                 child->node = heap_compact(items->pool->heap, child->node);
         return rank - within + branch->count;
     }

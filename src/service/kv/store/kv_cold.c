@@ -8,21 +8,25 @@ struct cold_body {
     struct link link; /* in no list while it is held */
     struct cold_value *value;
     bool is_used;
-    uint8_t bytes[];
+    alignas(uint32_t) uint8_t bytes[];
 };
 
-struct cold_value *cold_make(struct kv_cold *cold, struct span bytes, const uint64_t hash_key[2])
+bool cold_begin(struct kv_cold *cold, struct cold_value *value, struct span bytes)
 {
     const struct cold_door *door = cold->cache->door;
+    *value = (struct cold_value){.place = door->put(door->context, bytes), .size = (uint32_t)bytes.size, .users = 1};
+    cold->cache->places += value->place != 0;
+    return value->place != 0;
+}
+
+struct cold_value *cold_make(struct kv_cold *cold, struct span bytes)
+{
     struct cold_value *value = heap_alloc(cold->heap, sizeof *value);
-    uint64_t place = value != nullptr ? door->put(door->context, bytes) : 0;
-    if (place == 0) {
+    if (value == nullptr || !cold_begin(cold, value, bytes)) {
         heap_free(cold->heap, value);
         return nullptr;
     }
-    *value = (struct cold_value){
-        .place = place, .hash = hash_keyed(hash_key, bytes.data, bytes.size), .size = (uint32_t)bytes.size, .users = 1};
-    cold->cache->places++;
+    value->hash = hash_keyed(cold->hash_key, bytes.data, bytes.size);
     return value;
 }
 
@@ -36,16 +40,21 @@ static void free_body(struct kv_cold *cold, struct cold_value *value)
     value->body = nullptr;
 }
 
+void cold_end(struct kv_cold *cold, struct cold_value *value)
+{
+    const struct cold_door *door = cold->cache->door;
+    door->release(door->context, value->place, value->size);
+    free_body(cold, value);
+    cold->cache->places--;
+}
+
 void cold_release(struct kv_cold *cold, struct cold_value *value)
 {
     invariant(value->users > 0, "KV-COLD a value is released once by each user");
     if (--value->users > 0)
         return;
-    const struct cold_door *door = cold->cache->door;
-    door->release(door->context, value->place, value->size);
-    free_body(cold, value);
+    cold_end(cold, value);
     heap_free(cold->heap, value);
-    cold->cache->places--;
 }
 
 struct span cold_bytes(struct kv_cold *cold, struct cold_value *value)

@@ -1,53 +1,13 @@
-/* Cold values. A service whose strings leave the memory is compared with a twin that keeps all. */
+/* Cold values. A service whose values leave the memory is compared with a twin that keeps all. */
 #include <stdio.h>
 
-#include "base/random.h"
 #include "base/test_seed.h"
-#include "service/kv/kv_test.h"
+#include "service/kv/store/kv_shelf_test.h"
 
-enum { PLACES = 1 << 16, LINE_SIZE = 400 };
+enum { LINE_SIZE = 4000 };
 
 static struct kv_test *cold, *twin;
 static struct random dice;
-
-/* The node's side of the door. No place is used twice. */
-static struct shelf {
-    struct buffer values[PLACES];
-    bool is_taken[PLACES];
-    uint64_t last, leaving_below, reads;
-    unsigned refusals_percent;
-} shelf;
-
-static uint64_t put(void *, struct span value)
-{
-    if (random_below(&dice, 100) < shelf.refusals_percent)
-        return 0;
-    assert_true(++shelf.last < PLACES);
-    shelf.values[shelf.last].heap = cold->other;
-    shelf.is_taken[shelf.last] = true;
-    assert_true(buffer_append(&shelf.values[shelf.last], value.data, value.size));
-    return shelf.last;
-}
-
-static void read_value(void *, uint64_t place, uint8_t *out, size_t size)
-{
-    assert_true(shelf.is_taken[place] && shelf.values[place].size == size);
-    if (size > 0)
-        memcpy(out, shelf.values[place].data, size);
-    shelf.reads++;
-}
-
-static void release(void *, uint64_t place, size_t size)
-{
-    assert_true(shelf.is_taken[place] && shelf.values[place].size == size);
-    shelf.is_taken[place] = false;
-    buffer_free(&shelf.values[place]);
-}
-
-static bool is_leaving(void *, uint64_t place)
-{
-    return place < shelf.leaving_below;
-}
 
 static void tidy(void)
 {
@@ -57,12 +17,10 @@ static void tidy(void)
 
 static int set_up(void **)
 {
-    static const struct cold_door door = {nullptr, put, read_value, release, is_leaving};
-    memset(&shelf, 0, sizeof shelf);
     random_seed(&dice, test_seed("kv_cold_test"));
     cold = kv_test_start();
     twin = kv_test_start();
-    cold->kv->memory.cache.door = &door;
+    cold->kv->memory.cache.door = shelf_open(cold->other, random_u64(&dice));
     return 0;
 }
 
@@ -118,6 +76,75 @@ static void only_what_needs_the_bytes_reads_them(void **)
     assert_int_equal(shelf.reads, 2);
 }
 
+/* In a form, @ stands for a key, # for a digit, and ~ for 300 equal bytes. */
+static void draw_line(char line[LINE_SIZE], const char *form)
+{
+    int size = 0;
+    for (const char *at = form; *at != '\0'; at++) {
+        int digit = (int)random_below(&dice, 10);
+        size += *at == '@'   ? sprintf(line + size, "k%d", digit)
+                : *at == '#' ? sprintf(line + size, "%d", digit)
+                : *at == '~' ? sprintf(line + size, "%0300d", 0)
+                             : sprintf(line + size, "%c", *at);
+    }
+}
+
+static void repeat(unsigned times, const char *form)
+{
+    char line[LINE_SIZE];
+    while (times-- > 0) {
+        draw_line(line, form);
+        both(line);
+    }
+}
+
+/* Makes all values cold first. */
+static uint64_t reads_of(const char *line)
+{
+    tidy();
+    shelf.reads = 0;
+    repeat(1, line);
+    return shelf.reads;
+}
+
+static void whole_rows_are_handled_without_a_read(void **)
+{
+    static const char *const forms[] = {"HSET k #### ~", "HSETEX k EX 9### FIELDS 1 #### ~", "RPUSH k ~", "SADD k ####~",
+                                        "ZADD k ## ####~", "XADD k * f ~", "HSET k a 1"};
+    static const char *const lines[] = {"SCAN 0", "TYPE k", "EXPIRE k 100", "PERSIST k", "COPY k copy", "RENAME copy new",
+                                        "MOVE new 1", "COPY k copy", "SET copy x", "DEL k", "FLUSHALL"};
+    for (size_t form = 0; form < sizeof forms / sizeof forms[0]; form++) {
+        for (unsigned times = 1; times <= 200; times *= 200) {
+            repeat(times, forms[form]);
+            for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
+                if (reads_of(lines[i]) > 0)
+                    fail_msg("%s has read a value of %s", lines[i], forms[form]);
+                if (i == 0 && cold->kv->memory.cache.places <= (strchr(forms[form], '~') != nullptr ? times / 10 : 0))
+                    fail_msg("the value of %s has stayed in memory", forms[form]);
+                assert_int_equal(kv_service.digest(cold->kv), kv_service.digest(twin->kv));
+            }
+            assert_int_equal(shelf.reads, 0);
+        }
+    }
+}
+
+static void a_long_row_leaves_the_memory_while_it_grows(void **)
+{
+    enum { COUNT = 5000 };
+    const uint64_t empty_bytes = heap_used(cold->heap);
+    for (unsigned i = 0; i < COUNT; i++) {
+        repeat(1, "RPUSH list ~~~");
+        tidy();
+    }
+    assert_int_equal(shelf.reads, 0);
+    assert_in_range(heap_used(cold->heap) - empty_bytes, 0, COUNT * 900 / 5);
+    assert_int_equal(reads_of("LINDEX list 2500"), 1);
+    assert_int_equal(reads_of("LTRIM list 1000 4000"), 0);
+    repeat(COUNT, "HSET hash ######### ~~~");
+    both("HSET hash sought x");
+    assert_int_equal(reads_of("HGET hash sought"), 1);
+}
+
 static void the_memory_keeps_what_is_read_often(void **)
 {
     const uint64_t heap_bytes = cold->kv->memory.cache.heap_bytes = heap_used(cold->heap) + (1 << 20);
@@ -139,7 +166,8 @@ static void the_memory_keeps_what_is_read_often(void **)
 
 static void all_values_leave_the_places_that_are_leaving(void **)
 {
-    fill(1000, 200);
+    fill(600, 200);
+    repeat(400, "RPUSH list ~~~");
     tidy();
     cold->kv->memory.cache.heap_bytes = UINT64_MAX;
     cold->kv->memory.cache.reclaims = true;
@@ -151,8 +179,8 @@ static void all_values_leave_the_places_that_are_leaving(void **)
     assert_int_equal(cold->kv->cold.body_bytes, 0);
 }
 
-/* In a form, @ stands for a key, and # for a digit. A script that goes over its budget is undone. */
-static void draw_command(char line[LINE_SIZE])
+/* A script that goes over its budget is undone. */
+static void draw_of_strings(char line[LINE_SIZE])
 {
     static const char *const forms[] = {
         "SET @ ##", "SET @ #### PX #00", "SET @ \"\"", "SETRANGE @ #00 #", "SETRANGE @ #0000 #", "GET @", "GET @",
@@ -163,16 +191,29 @@ static void draw_command(char line[LINE_SIZE])
         "EVAL local\tc=redis.pcall;c('PEXPIRE','@',900)c('COPY','@','@','REPLACE')return(c('GET','@')) 0",
         "EVAL local\tc=redis.pcall;c('DEL','@')c('PEXPIRE','@',900)c('SETRANGE','@',1,'#')c('RENAME','@','@')"
         "c('SET','@',#)while(true)do\tend 0"};
-    int size = 0;
-    for (const char *at = forms[random_below(&dice, sizeof forms / sizeof forms[0])]; *at != '\0'; at++) {
-        int digit = (int)random_below(&dice, 10);
-        size += *at == '@'   ? sprintf(line + size, "k%d", digit)
-                : *at == '#' ? sprintf(line + size, "%d", digit)
-                             : sprintf(line + size, "%c", *at);
-    }
+    draw_line(line, forms[random_below(&dice, sizeof forms / sizeof forms[0])]);
 }
 
-static void nobody_can_tell_what_is_cold(void **)
+/* Names that begin with ~ differ only behind what a stub keeps of a key. */
+static void draw_of_rows(char line[LINE_SIZE])
+{
+    static const char *const forms[] = {
+        "HSET h@ ## ~ ## # ## ~", "HSET h@ ~## #", "HGET h@ ##", "HDEL h@ ## ##", "HINCRBY h@ ## 1", "HGETALL h@",
+        "HPEXPIRE h@ #00 FIELDS 1 ##", "HSCAN h@ 0", "HLEN h@", "HRANDFIELD h@ 3", "COPY h@ h@ REPLACE", "HSET s@ f #",
+        "HINCRBY s@ f 1", "PEXPIRE s@ #000", "RPUSH l@ ~# ## ~#", "LPUSH l@ ~# #", "LPOP l@", "RPOP l@ 2", "LSET l@ # ~#",
+        "LINSERT l@ BEFORE ## ~", "LREM l@ 2 ~#", "LRANGE l@ # ##", "LMOVE l@ l@ LEFT RIGHT", "LTRIM l@ 1 -2",
+        "SORT l@ ALPHA STORE l@", "COPY l@ l@ REPLACE", "SADD e@ ~## ## ~##", "SREM e@ ~## ##", "SISMEMBER e@ ~##",
+        "SPOP e@", "SMOVE e@ e@ ~##", "SINTERSTORE e@ e@ e@", "SUNIONSTORE e@ e@ e@", "ZADD z@ 0 ~## # ## 0 ~##",
+        "ZINCRBY z@ # ~##", "ZREM z@ ~## ##", "ZRANK z@ ~##", "ZRANGEBYSCORE z@ # +inf", "ZPOPMIN z@",
+        "ZREMRANGEBYRANK z@ # #", "ZUNIONSTORE z@ 2 z@ z@", "XADD x@ * f ~#", "XADD x@ MAXLEN ## * f #",
+        "XGROUP CREATE x@ g 0", "XREADGROUP GROUP g c# COUNT 3 STREAMS x@ >", "XAUTOCLAIM x@ g c# 0 0 COUNT 2",
+        "XRANGE x@ - + COUNT #", "XINFO STREAM x@", "DUMP z@", "PEXPIRE l@ #000", "RENAME e@ e@",
+        "EVAL local\tc=redis.pcall;c('LPOP','l@')c('HSET','h@',##,#)c('DEL','z@')c('HINCRBY','s@','f',1)"
+        "while(true)do\tend 0"};
+    draw_line(line, forms[random_below(&dice, sizeof forms / sizeof forms[0])]);
+}
+
+static void compare_with_twin(void (*draw_command)(char line[LINE_SIZE]))
 {
     struct buffer written = {.heap = twin->other}, expected = written;
     struct service_cache *cache = &cold->kv->memory.cache;
@@ -180,7 +221,7 @@ static void nobody_can_tell_what_is_cold(void **)
     unsigned checkpoints = 0, undone = 0;
     shelf.refusals_percent = 10;
     both("CONFIGURE script-max-steps 100000");
-    for (unsigned step = 0; step < 5000; step++) {
+    for (unsigned step = 0; step < 8000; step++) {
         draw_command(line);
         both(line);
         undone += strstr((const char *)cold->reply.data, "budget") != nullptr;
@@ -205,14 +246,27 @@ static void nobody_can_tell_what_is_cold(void **)
     assert_true(shelf.reads > 500 && checkpoints > 50 && undone > 50);
 }
 
+static void nobody_can_tell_which_strings_are_cold(void **)
+{
+    compare_with_twin(draw_of_strings);
+}
+
+static void nobody_can_tell_which_leaves_are_cold(void **)
+{
+    compare_with_twin(draw_of_rows);
+}
+
 int main(void)
 {
 #define TEST(function) cmocka_unit_test_setup_teardown(function, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(only_what_needs_the_bytes_reads_them),
+        TEST(whole_rows_are_handled_without_a_read),
+        TEST(a_long_row_leaves_the_memory_while_it_grows),
         TEST(the_memory_keeps_what_is_read_often),
         TEST(all_values_leave_the_places_that_are_leaving),
-        TEST(nobody_can_tell_what_is_cold),
+        TEST(nobody_can_tell_which_strings_are_cold),
+        TEST(nobody_can_tell_which_leaves_are_cold),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

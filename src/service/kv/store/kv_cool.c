@@ -1,16 +1,18 @@
 /* Which values leave the memory, between deliveries (kv_cold.h).
  *
  * Two kinds compete for it. Bodies that were read back cost nothing to drop, and go in the order of a clock (Corbato,
- * "A Paging Experiment with the Multics System", 1968). Strings that were written need a place first. A pass through
- * all keys finds those, and spares what has changed since it began. Each kind may keep half of the memory if it needs
- * that much.
+ * "A Paging Experiment with the Multics System", 1968). Strings and leaves that were written need a place
+ * first. A pass through all keys finds those. It spares keys that have changed since it began, but not long rows, of
+ * which a change touches little. Each kind may keep half of the memory if it needs that much.
  *
  * The same pass moves the values whose places are leaving. It misses those that only a checkpoint or the garbage has,
- * which soon go anyway, and those whose keys move behind it, which the next pass finds. */
+ * which soon go anyway, and those whose keys or ranks move behind it, which the next pass finds. */
 #include "service/kv/store/kv_store_inside.h"
 
 enum { PIECE_ENTRIES = 256, ENTRIES_A_MOVE = 16, PIECE_BODIES = 1024 }; /* of one call */
-enum { PASS_SHARE = 64 }; /* of the keys or the heap that must have changed for a new pass */
+enum { PASS_SHARE = 64 }; /* of the values or the heap that must have changed for a new pass */
+/* Checkpoints and transfers take an item in pieces, and might have to read all of it again for each. */
+enum { LEAF_BYTES_MAX = 1 << 20 };
 
 static bool is_crowded(const struct kv *kv)
 {
@@ -22,56 +24,118 @@ static uint64_t bytes_beside_bodies(const struct kv *kv)
     return heap_used(kv->heap) - kv->cold.body_bytes;
 }
 
-/* A running checkpoint may point into the string that it is writing. */
-static bool may_cool(const struct kv *kv, const struct entry *entry)
-{
-    return kv->cold.cooling.db != KV_OWN && entry->type == TYPE_STRING &&
-           entry_value_size(entry) >= kv->memory.cache.value_bytes_min && entry->version <= kv->cold.cooling.index &&
-           (kv->checkpoint.value.bytes.size == 0 || kv->checkpoint.value.bytes.data != entry_value(entry).data);
-}
+/* ---- one value ---- */
 
-/* False: there is no room for its value. */
-static bool cool(struct kv *kv, struct database *database, uint64_t hash, struct entry *old)
+/* Puts a block with the same key in the place of an entry, and frees that one. */
+static void succeed(struct kv *kv, struct database *database, struct entry *old, struct entry *entry)
 {
-    int64_t deadline_ms = entry_deadline_ms(old);
-    struct cold_value *value = cold_make(&kv->cold, entry_value(old), kv->spec->hash_key);
-    if (value == nullptr)
-        return false;
-    struct entry *stub = kv_store_stub(kv, entry_key(old), value, deadline_ms);
-    cold_release(&kv->cold, value);
-    if (stub == nullptr)
-        return false;
-    entry_set_version(stub, old->version);
-    entry_set_type(stub, TYPE_STRING, old->encoding);
-    stub->use = old->use;
-    kv_table_replace(database->table, hash, old, stub);
-    if (deadline_ms != KV_NEVER) {
-        *entry_field(stub) = *entry_field(old);
-        kv_deadlines_rehome(&database->deadlines, stub);
+    entry_set_version(entry, old->version);
+    entry_set_type(entry, old->type, old->encoding);
+    entry->use = old->use;
+    kv_table_replace(database->table, kv->cold.cooling.position, old, entry);
+    if (entry_deadline_ms(old) != KV_NEVER) {
+        *entry_field(entry) = *entry_field(old);
+        kv_deadlines_rehome(&database->deadlines, entry);
     }
     heap_free(kv->heap, old);
+}
+
+/* These return false if there is no room. */
+
+static bool cool_string(struct kv *kv, struct database *database, struct entry *old)
+{
+    struct cold_value *value = cold_make(&kv->cold, entry_value(old));
+    if (value == nullptr)
+        return false;
+    struct entry *stub = kv_store_stub(kv, entry_key(old), value, entry_deadline_ms(old));
+    cold_release(&kv->cold, value);
+    if (stub != nullptr)
+        succeed(kv, database, old, stub);
+    return stub != nullptr;
+}
+
+static bool cool_lodger(struct kv *kv, struct database *database, struct entry *old)
+{
+    struct entry *entry = kv_store_block(kv, old->key_size, ENTRY_ROOT_SIZE, entry_deadline_ms(old));
+    if (entry == nullptr)
+        return false;
+    struct items row = entry_items(kv, old);
+    row = items_copy(&row);
+    if (!items_cool(&row, 0)) {
+        items_clear(&row);
+        heap_free(kv->heap, entry);
+        return false;
+    }
+    memcpy(entry->bytes + entry_key_offset(entry), entry_key(old).data, old->key_size);
+    entry_set_root(entry, row.root);
+    succeed(kv, database, old, entry);
     return true;
 }
 
+static bool cool(struct kv *kv, struct database *database, struct entry *entry)
+{
+    if (entry->type == TYPE_STRING)
+        return cool_string(kv, database, entry);
+    if (entry->lodges)
+        return cool_lodger(kv, database, entry);
+    struct items row = entry_items(kv, entry);
+    bool is_cold = items_cool(&row, kv->cold.cooling.rank);
+    entry_set_root(entry, row.root);
+    return is_cold;
+}
+
+/* A running checkpoint may point into the string that it is writing. */
+static bool may_cool(const struct kv *kv, const struct entry *entry, uint64_t bytes)
+{
+    const struct items row = entry_items_view(kv, entry);
+    if (bytes < kv->memory.cache.value_bytes_min || (entry->version > kv->cold.cooling.index && !items_is_tree(&row)))
+        return false;
+    if (entry->type != TYPE_STRING)
+        return bytes <= LEAF_BYTES_MAX;
+    return kv->checkpoint.value.bytes.size == 0 || kv->checkpoint.value.bytes.data != entry_value(entry).data;
+}
+
+/* ---- the pass ---- */
+
 enum progress { IS_DONE, GOES_ON, MUST_WAIT };
 
-static enum progress visit(struct kv *kv, struct database *database, struct entry *entry, int *entries_left)
+/* Of a string, or of the leaf at the pass's rank. The entry may be freed. */
+static enum progress visit(struct kv *kv, struct database *database, struct entry *entry, struct items_residence at,
+                           int *entries_left)
 {
     const struct cold_door *door = kv->memory.cache.door;
     struct cooling *pass = &kv->cold.cooling;
-    struct cold_value *value = entry_cold_value(entry);
-    if (value != nullptr) {
-        if (!pass->reclaims || !door->is_leaving(door->context, value->place))
+    if (at.value != nullptr) {
+        if (!pass->reclaims || !door->is_leaving(door->context, at.value->place))
             return IS_DONE;
         *entries_left -= ENTRIES_A_MOVE;
-        return cold_move(&kv->cold, value) ? IS_DONE : MUST_WAIT;
+        return cold_move(&kv->cold, at.value) ? IS_DONE : MUST_WAIT;
     }
-    if (!may_cool(kv, entry))
+    if (pass->db == KV_OWN || !may_cool(kv, entry, at.bytes))
         return IS_DONE;
     if (is_crowded(kv))
-        return cool(kv, database, pass->position, entry) ? IS_DONE : MUST_WAIT;
+        return cool(kv, database, entry) ? IS_DONE : MUST_WAIT;
     pass->has_spared |= pass->reclaims;
     return pass->reclaims ? IS_DONE : MUST_WAIT;
+}
+
+static enum progress visit_entry(struct kv *kv, struct database *database, struct entry *entry, int *entries_left)
+{
+    struct cooling *pass = &kv->cold.cooling;
+    if (entry->type == TYPE_STRING)
+        return visit(kv, database, entry, (struct items_residence){0, entry_value_size(entry), entry_cold_value(entry)},
+                     entries_left);
+    struct items row = entry_items_view(kv, entry);
+    for (const uint64_t count = items_count(&row); pass->rank < count;) {
+        struct items_residence at = items_residence_at(&row, pass->rank);
+        enum progress progress = visit(kv, database, entry, at, entries_left);
+        if (progress != IS_DONE)
+            return progress;
+        pass->rank = at.end;
+        if (pass->rank < count && --*entries_left <= 0)
+            return GOES_ON;
+    }
+    return IS_DONE;
 }
 
 static enum progress pass_database(struct kv *kv, struct database *database, int *entries_left)
@@ -84,8 +148,9 @@ static enum progress pass_database(struct kv *kv, struct database *database, int
     for (struct entry *entry; (entry = kv_table_next(database->table, &cursor)) != nullptr; --*entries_left) {
         uint64_t hash = kv_table_hash(database->table, entry_key(entry));
         bool pauses = *entries_left <= 0 && hash != pass->position;
+        pass->rank = hash == pass->position ? pass->rank : 0;
         pass->position = hash;
-        enum progress progress = pauses ? GOES_ON : visit(kv, database, entry, entries_left);
+        enum progress progress = pauses ? GOES_ON : visit_entry(kv, database, entry, entries_left);
         if (progress != IS_DONE)
             return progress;
     }
@@ -95,7 +160,7 @@ static enum progress pass_database(struct kv *kv, struct database *database, int
 static enum progress go_on(struct kv *kv)
 {
     struct cooling *pass = &kv->cold.cooling;
-    for (int entries_left = PIECE_ENTRIES; pass->db < KV_ALL_DATABASES; pass->db++, pass->position = 0) {
+    for (int entries_left = PIECE_ENTRIES; pass->db < KV_ALL_DATABASES; pass->db++, pass->position = pass->rank = 0) {
         enum progress progress = pass_database(kv, kv->databases[pass->db], &entries_left);
         if (progress != IS_DONE)
             return progress;
@@ -110,10 +175,10 @@ static enum progress go_on(struct kv *kv)
 static bool may_find_more(const struct kv *kv)
 {
     const struct cooling *pass = &kv->cold.cooling;
-    uint64_t keys = 0;
+    uint64_t values = kv->memory.cache.places;
     for (uint32_t db = 0; db < KV_DATABASES; db++)
-        keys += kv->databases[db]->table->count;
-    return pass->has_spared || kv->index - pass->index > keys / PASS_SHARE ||
+        values += kv->databases[db]->table->count;
+    return pass->has_spared || kv->index - pass->index > values / PASS_SHARE ||
            bytes_beside_bodies(kv) > pass->left_bytes + pass->left_bytes / PASS_SHARE;
 }
 

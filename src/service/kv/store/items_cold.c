@@ -1,0 +1,91 @@
+/* Leaves that go cold, and the digest that does without them (items_node.h). */
+#include "base/compare.h"
+#include "base/hash.h"
+#include "base/panic.h"
+#include "service/kv/store/items_node.h"
+
+const struct item_node *stub_fetch(const struct item_node *stub)
+{
+    return (const void *)cold_bytes(as_stub(stub)->cold, &as_stub(stub)->value).data;
+}
+
+/* ---- the digest is a polynomial in the items' hashes, so that of a row follows from its parts', wherever it is cut
+ * (Karp and Rabin, "Efficient randomized pattern-matching algorithms", 1987) ---- */
+
+static const uint64_t BASE = UINT64_C(0x9e3779b97f4a7c15);
+
+static uint64_t base_to(uint64_t exponent)
+{
+    uint64_t power = 1;
+    for (uint64_t square = BASE; exponent > 0; exponent >>= 1, square *= square)
+        power *= (exponent & 1) != 0 ? square : 1;
+    return power;
+}
+
+static uint64_t digest_of(const struct item_node *node, const uint64_t hash_key[2])
+{
+    if (node->is_stub)
+        return as_stub(node)->value.hash;
+    uint64_t digest = 0;
+    for (size_t place = 0; place < node->count && node->height == 0; place++) {
+        struct item item = leaf_item(node, place);
+        digest = digest * BASE +
+                 hash_mix(item.key.size, hash_keyed(hash_key, item.key.data, item.key.size + item.value.size));
+    }
+    for (size_t place = 0; place < node->count && node->height > 0; place++) {
+        const struct item_child *child = &as_branch(node)->children[place];
+        digest = digest * base_to(child->count) + digest_of(child->node, hash_key);
+    }
+    return digest;
+}
+
+uint64_t items_digest(const struct items *items, const uint64_t hash_key[2])
+{
+    return items->root == nullptr ? 0 : hash_mix(count_below(items->root), digest_of(items->root, hash_key));
+}
+
+/* ---- going cold ---- */
+
+/* Makes the rank the leaf's own. */
+static struct item_node **link_at(struct item_node **link, uint64_t *rank)
+{
+    invariant(*rank < count_below(*link), "ITEMS a rank is below the count");
+    while ((*link)->height > 0)
+        link = &as_branch(*link)->children[branch_place(as_branch(*link), rank)].node;
+    return link;
+}
+
+struct items_residence items_residence_at(const struct items *items, uint64_t rank)
+{
+    uint64_t within = rank;
+    struct item_node *root = items->root, *leaf = *link_at(&root, &within);
+    return (struct items_residence){rank - within + leaf->count, bytes_below(leaf),
+                                    leaf->is_stub ? &as_stub(leaf)->value : nullptr};
+}
+
+/* A shared branch is written to here, but it has the same items afterwards. */
+bool items_cool(struct items *items, uint64_t rank)
+{
+    struct item_node **link = link_at(&items->root, &rank), *leaf = *link;
+    invariant(leaf->users > 0 && !leaf->is_stub, "ITEMS only a leaf with a block of its own goes cold");
+    struct kv_cold *cold = items->pool->cold;
+    struct span key = first_key(leaf);
+    key.size = (size_t)smaller(key.size, KEY_START_MAX);
+    struct item_stub *stub = heap_alloc(cold->heap, sizeof *stub + key.size);
+    if (stub == nullptr ||
+        !cold_begin(cold, &stub->value, span_of(leaf, sizeof(struct item_leaf) + (size_t)bytes_below(leaf)))) {
+        heap_free(cold->heap, stub);
+        return false;
+    }
+    stub->value.hash = digest_of(leaf, cold->hash_key);
+    stub->cold = cold;
+    stub->key_size = (uint8_t)key.size;
+    memcpy(stub->key, key.data, key.size);
+    memcpy(stub->label, leaf_label(as_leaf(leaf)), sizeof stub->label);
+    struct item_leaf head = *as_leaf(leaf);
+    head.node.users = 1;
+    head.node.is_stub = true;
+    *link = memcpy(stub, &head, sizeof head);
+    items_clear(&(struct items){items->pool, leaf});
+    return true;
+}
