@@ -94,6 +94,10 @@ static int prepare(struct world_disk *disk, const struct disk_request *request, 
     case DISK_SYNC:
     case DISK_FETCH:
         break;
+    case DISK_READ: /* at once, since its memory may be gone when it completes */
+        out->status = disk->door.read(&disk->door, request->handle, request->offset, (void *)(uintptr_t)request->data,
+                                      request->size);
+        break;
     case DISK_RENAME:
         if (!name_ok(request->name_to))
             return ERROR_INVALID;
@@ -166,6 +170,8 @@ static int apply(struct world_disk *disk, const struct world_disk_operation *ope
     case DISK_FETCH:
         if (!disk->manner.overlooks_errors)
             world_file_drop_cache(disk->heap, file);
+        break;
+    case DISK_READ:
         break;
     case DISK_ALLOCATE:
     case DISK_RESERVE:

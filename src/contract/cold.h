@@ -14,6 +14,8 @@ struct cold_door {
     uint64_t (*put)(void *context, struct span value);
     /* Waits for the disk. If the value is damaged, it does not return: the node's process ends. */
     void (*read)(void *context, uint64_t place, uint8_t *out, size_t size);
+    /* Only within service.probe: the command is likely to read this place. */
+    void (*want)(void *context, uint64_t place, size_t size);
     void (*release)(void *context, uint64_t place, size_t size);
     /* True if the place keeps much dead space from being freed, so that its value should be put elsewhere. */
     bool (*is_leaving)(void *context, uint64_t place);

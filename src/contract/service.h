@@ -194,6 +194,9 @@ struct service {
     /* The first SERVICE_FORESEEN of these commands are likely to come next: it may fetch memory, and changes nothing.
      * May be NULL. */
     void (*foresee)(const void *self, struct span commands);
+    /* Tells the door which cold values that command is likely to read (contract/cold.h). It changes nothing, and a
+     * wrong guess costs only time. May be NULL. */
+    void (*probe)(const void *self, const struct command *command);
     /* True: if that command is delivered next, and names no connection, no calls are made, and of the voice only `hold`
      * and `listen` are used. Then it may be delivered on another thread. NULL: none may. */
     bool (*keeps_quiet)(const void *self, const struct command *command);

@@ -583,6 +583,7 @@ struct node_counters {
     uint64_t checkpoints, checkpoints_failed, adoptions;
     uint64_t increments, checkpoint_bytes; /* among `checkpoints`; of content in the files of all those */
     uint64_t cold_reads, reclaimings;      /* of values; how often value files were chosen to be emptied */
+    uint64_t cold_reads_awaited;           /* by the whole node, since they were not fetched ahead */
     int checkpoint_error;                  /* why the last of checkpoints_failed did */
     uint64_t rejected[REJECT_COUNT];
     int64_t last_sync_ns; /* latency of the last durable write */

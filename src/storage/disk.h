@@ -35,18 +35,19 @@ enum disk_op {
     DISK_RENAME,        /* `name` to `name_to`, replacing it; directory synced */
     DISK_REMOVE,        /* `name`; absent is fine */
     DISK_FETCH,         /* of a synced file: the next read of that range shows what the medium has, without waiting */
+    DISK_READ,          /* aligned, into `data`; many run at once. A disk may refuse it, and `read` remains */
 };
 
 static inline bool disk_op_takes_handle(enum disk_op op)
 {
-    return op == DISK_WRITE_DURABLE || op == DISK_WRITE || op == DISK_SYNC || op == DISK_FETCH;
+    return op == DISK_WRITE_DURABLE || op == DISK_WRITE || op == DISK_SYNC || op == DISK_FETCH || op == DISK_READ;
 }
 
 static inline bool disk_op_creates(enum disk_op op) { return op == DISK_ALLOCATE || op == DISK_RESERVE; }
 
 struct disk_request {
     enum disk_op op;
-    uint32_t handle; /* of the file, for WRITE, SYNC and FETCH */
+    uint32_t handle; /* of the file, for WRITE, SYNC, FETCH and READ */
     uint64_t offset;
     const void *data;    /* must live until completion */
     size_t size;

@@ -313,39 +313,88 @@ uint64_t value_files_put(struct value_files *files, struct span value)
 
 /* ---- reading ---- */
 
-/* Reads whole blocks into the scratch memory. */
-static int read_blocks(struct value_files *files, uint64_t place, size_t size)
+static bool are_whole(uint32_t seed, uint64_t offset, const uint8_t *blocks, size_t size)
+{
+    for (size_t at = 0; at < size; at += DISK_ALIGNMENT)
+        if (!is_whole(seed, offset + at, blocks + at))
+            return false;
+    return true;
+}
+
+/* Copies `size` bytes of content, which begin so far into the first block. */
+static void copy_content(const uint8_t *blocks, size_t skipped, uint8_t *out, size_t size)
+{
+    for (size_t count; size > 0; blocks += DISK_ALIGNMENT, skipped = 0, out += count, size -= count) {
+        count = (size_t)smaller(size, BLOCK_CONTENT - skipped);
+        memcpy(out, blocks + skipped, count);
+    }
+}
+
+/* The block in which a place lies, if it is still in a batch. A value lies in one batch. */
+static const uint8_t *block_in_memory(const struct value_files *files, uint64_t place)
+{
+    const struct batch *batch = place - files->filling.place < files->filling.size ? &files->filling : &files->writing;
+    uint64_t offset = place - batch->place;
+    return offset < batch->size ? batch->bytes + offset / DISK_ALIGNMENT * DISK_ALIGNMENT : nullptr;
+}
+
+int value_files_read(struct value_files *files, uint64_t place, uint8_t *out, size_t size)
 {
     struct value_home *home = files->home;
     const struct value_file *file = file_of(files, place);
-    int result = home->disk->read(home->disk, file->handle, offset_of(place), home->scratch, size);
-    for (size_t at = 0; result == OK && at < size; at += DISK_ALIGNMENT)
-        if (!is_whole(file->seed, offset_of(place) + at, home->scratch + at))
-            result = ERROR_CORRUPT;
-    return result == ERROR_INVALID ? ERROR_CORRUPT : result; /* the file has lost its end */
-}
-
-/* A value lies in one batch. */
-int value_files_read(struct value_files *files, uint64_t place, uint8_t *out, size_t size)
-{
-    const struct batch *batch = place - files->filling.place < files->filling.size ? &files->filling : &files->writing;
-    bool is_in_memory = place - batch->place < batch->size;
     size_t skipped = offset_of(place) % DISK_ALIGNMENT;
-    for (place -= skipped; size > 0;) {
+    if (block_in_memory(files, place) != nullptr) {
+        copy_content(block_in_memory(files, place), skipped, out, size);
+        return OK;
+    }
+    for (uint64_t offset = offset_of(place) - skipped; size > 0; skipped = 0) {
         size_t piece = (size_t)smaller(blocks_size(skipped + size), SCRATCH_BYTES);
-        int result = is_in_memory ? OK : read_blocks(files, place, piece);
-        if (result != OK)
+        size_t count = (size_t)smaller(size, piece / DISK_ALIGNMENT * BLOCK_CONTENT - skipped);
+        int result = home->disk->read(home->disk, file->handle, offset, home->scratch, piece);
+        if (result != OK && result != ERROR_INVALID) /* with that one, the file has lost its end */
             return result;
-        const uint8_t *blocks = is_in_memory ? batch->bytes + (place - batch->place) : files->home->scratch;
-        for (size_t at = 0; at < piece; at += DISK_ALIGNMENT, skipped = 0) {
-            size_t count = (size_t)smaller(size, BLOCK_CONTENT - skipped);
-            memcpy(out, blocks + at + skipped, count);
-            out += count;
-            size -= count;
-        }
-        place += piece;
+        if (result != OK || !are_whole(file->seed, offset, home->scratch, piece))
+            return ERROR_CORRUPT;
+        copy_content(home->scratch, skipped, out, count);
+        out += count;
+        size -= count;
+        offset += piece;
     }
     return OK;
+}
+
+int value_files_fetch(struct value_files *files, uint64_t place, size_t size, uint64_t token, struct value_fetch *out)
+{
+    struct value_home *home = files->home;
+    const struct value_file *file = file_of(files, place);
+    size_t skipped = offset_of(place) % DISK_ALIGNMENT, all = blocks_size(skipped + size);
+    if (size == 0 || block_in_memory(files, place) != nullptr)
+        return ERROR_NOT_FOUND;
+    struct value_fetch fetch = {.place = place, .size = (uint32_t)size, .seed = file->seed};
+    fetch.bytes = disk_memory(home->heap, all, &fetch.block);
+    if (fetch.bytes == nullptr)
+        return ERROR_NO_MEMORY;
+    const struct disk_request request = {.op = DISK_READ,
+                                         .handle = file->handle,
+                                         .offset = offset_of(place) - skipped,
+                                         .data = fetch.bytes,
+                                         .size = all,
+                                         .token = token};
+    int result = home->disk->submit(home->disk, &request);
+    if (result < 0)
+        heap_free(home->heap, fetch.block);
+    else
+        *out = fetch;
+    return result;
+}
+
+bool value_fetch_copy(const struct value_fetch *fetch, uint8_t *out)
+{
+    size_t skipped = offset_of(fetch->place) % DISK_ALIGNMENT;
+    if (!are_whole(fetch->seed, offset_of(fetch->place) - skipped, fetch->bytes, blocks_size(skipped + fetch->size)))
+        return false;
+    copy_content(fetch->bytes, skipped, out, fetch->size);
+    return true;
 }
 
 /* ---- winning space back ---- */

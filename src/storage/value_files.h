@@ -55,6 +55,19 @@ uint64_t value_files_put(struct value_files *files, struct span value);
 int value_files_read(struct value_files *files, uint64_t place, uint8_t *out, size_t size);
 void value_files_release(struct value_files *files, uint64_t place, size_t size);
 
+/* A read that does not wait. Its blocks stay valid when the place is released, or the files are destroyed. */
+struct value_fetch {
+    void *block; /* of the home's heap, which the caller frees after the completion */
+    uint8_t *bytes;
+    uint64_t place;
+    uint32_t size, seed;
+};
+/* DISK_PENDING: a completion with that token will come. DISK_DONE: the blocks are there. Else nothing has begun, because
+ * the value is still in a batch, or the memory or the disk refuses. */
+int value_files_fetch(struct value_files *files, uint64_t place, size_t size, uint64_t token, struct value_fetch *out);
+/* After a completion without an error. False: the value is damaged. */
+bool value_fetch_copy(const struct value_fetch *fetch, uint8_t *out);
+
 /* Begins to write what has been put, unless a batch is with the disk. */
 void value_files_flush(struct value_files *files);
 /* Takes a whole token of the owner DISK_TOKEN_VALUES. False: it is not of these files. */

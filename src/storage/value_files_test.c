@@ -80,6 +80,15 @@ static int read_back(const struct value *value)
     static uint8_t out[VALUE_BYTES_MAX];
     int result = value_files_read(files, value->place, out, value->size);
     assert_true(result != OK || span_equal(span_of(out, value->size), bytes_of(value)));
+    /* Fetching ahead finds the same. The disk of the tests fills the memory before it completes. */
+    struct value_fetch fetch;
+    if (disk.pending_count < DISK_TESTING_PENDING_MAX / 2 &&
+        value_files_fetch(files, value->place, value->size, 0, &fetch) >= 0) {
+        memset(out, 0, value->size);
+        assert_int_equal(value_fetch_copy(&fetch, out), result == OK);
+        assert_true(result != OK || span_equal(span_of(out, value->size), bytes_of(value)));
+        heap_free(heap, fetch.block);
+    }
     return result;
 }
 

@@ -130,7 +130,7 @@ static int perform(struct disk_testing *disk, const struct disk_testing_pending 
         if (file->size > 0)
             memcpy(file->stable, file->seen, file->size);
         file->stable_size = file->size;
-    } else if (pending->op != DISK_FETCH) {
+    } else if (pending->op != DISK_FETCH && pending->op != DISK_READ) {
         if (pending->op == DISK_RENAME && disk_testing_file(disk, pending->name) == NULL)
             return ERROR_NOT_FOUND;
         perform_name(disk, pending);
@@ -174,6 +174,10 @@ static int door_submit(struct disk *door, const struct disk_request *request)
 {
     struct disk_testing *disk = disk_of(door);
     struct disk_testing_pending pending = pending_of(disk, request);
+    /* A read is done at once, since its memory may be gone when it completes. */
+    if (request->op == DISK_READ &&
+        door->read(door, request->handle, request->offset, (void *)(uintptr_t)request->data, request->size) != OK)
+        return ERROR_IO;
     disk->writes_begun += request->op == DISK_WRITE || request->op == DISK_WRITE_DURABLE;
     if (!disk->completes_later) {
         int status = perform(disk, &pending);

@@ -28,6 +28,7 @@
     PART(routes)      /* the routes that this node runs */ \
     PART(sync)        /* SYNC, for `redis-cli --rdb` */ \
     PART(memory)      /* maxmemory */ \
+    PART(cold)        /* commands wait until their cold values have been fetched */ \
     PART(clients)     /* CLIENT; pauses; idle and slow connections */ \
     PART(log)         /* records who has changed what */ \
     PART(info)        /* INFO, SLOWLOG, LATENCY and LOCKSTEP STATUS */ \

@@ -9,6 +9,7 @@ enum park_queue_name {
     PARK_NOWHERE,
     PARK_USERS,     /* a command waits until the cluster has told its users (rights/rights_learn.c) */
     PARK_TIME,      /* a command is postponed (front_postpone) */
+    PARK_COLD,      /* a command waits for a value from the disk (cold/cold_front.c) */
     PARK_ROOM,      /* a command waits until the node takes it; resume_with_room in core/front.c serves these */
     PARK_WAIT,      /* WAIT counts the copies of a write */
     PARK_TRIALS,    /* writes that were tried as reads must go through the log (core/front_trial.h) */

@@ -28,6 +28,7 @@
 #include "host/real/clock.h"
 #include "host/real/disk_file.h"
 #include "host/real/disk_home.h"
+#include "host/real/disk_readers.h"
 #include "host/real/disk_table.h"
 #include "host/real/disk_worker.h"
 
@@ -45,6 +46,7 @@ struct real_disk {
     struct disk_home home;
     struct disk_table files;
     struct disk_worker *log_worker, *worker;
+    struct disk_readers readers;
     uv_poll_t wake;
     int bell; /* an eventfd, which the threads ring */
     struct disk_job *free_jobs;
@@ -286,7 +288,7 @@ static int job_fill(struct real_disk *disk, struct disk_job *job, const struct d
         job->handle = request->handle;
         job->fd = disk_table_descriptor(&disk->files, file);
         job->synced = file->synced;
-        if (file->temporary)
+        if (file->temporary && request->op != DISK_READ)
             disk_entry_forget_fetched(file); /* this may overwrite it */
         return job->fd < 0 ? job->fd : OK;
     }
@@ -367,6 +369,8 @@ static int submit_to_thread(struct real_disk *disk, const struct disk_request *r
     if (status == OK && job->op == DISK_FETCH && (job->synced || file_of(disk, job->handle)->temporary) &&
         posix_memalign(&job->fetched, DISK_ALIGNMENT, request->size) != 0)
         status = ERROR_NO_MEMORY;
+    if (status == OK && job->op == DISK_READ && !disk_readers_give(&disk->readers, job))
+        status = ERROR_NO_MEMORY;
     if (status != OK) {
         free(job);
         return status;
@@ -380,7 +384,7 @@ static int submit_to_thread(struct real_disk *disk, const struct disk_request *r
             disk->counters.awaited_ns = clock_monotone_ns();
         disk->counters.writes_threaded++;
         disk_worker_give(disk->log_worker, job);
-    } else {
+    } else if (job->op != DISK_READ) {
         disk_worker_give(disk->worker, job);
     }
     return DISK_PENDING;
@@ -444,9 +448,8 @@ static void finish(struct real_disk *disk, struct disk_job *job, bool tell)
         disk->options.complete(disk->options.context, token, status);
 }
 
-static void finish_all(struct real_disk *disk, struct disk_worker *worker, bool tell)
+static void finish_all(struct real_disk *disk, struct disk_job *job, bool tell)
 {
-    struct disk_job *job = disk_worker_take(worker);
     while (job != NULL) {
         struct disk_job *next = job->next;
         finish(disk, job, tell);
@@ -461,8 +464,9 @@ static void on_wake(uv_poll_t *wake, int status, int events)
     (void)status;
     (void)events;
     (void)eventfd_read(disk->bell, &rings);
-    finish_all(disk, disk->log_worker, true);
-    finish_all(disk, disk->worker, true);
+    finish_all(disk, disk_worker_take(disk->log_worker), true);
+    finish_all(disk, disk_worker_take(disk->worker), true);
+    finish_all(disk, disk_readers_take(&disk->readers), true);
 }
 
 /* Not uv_async_send: a loop that it wakes on the sender's own processor spins until the sender has run again. */
@@ -479,6 +483,7 @@ static int start_workers(struct real_disk *disk, uv_loop_t *loop)
     disk->bell = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     if (disk->bell < 0)
         return ERROR_NO_MEMORY;
+    disk->readers = (struct disk_readers){.notify = notify, .context = disk};
     int status = disk_worker_start(&disk->log_worker, notify, disk);
     if (status == OK)
         status = disk_worker_start(&disk->worker, notify, disk);
@@ -586,12 +591,14 @@ void real_disk_pause(struct real_disk *disk)
         return;
     disk_worker_pause(disk->log_worker);
     disk_worker_pause(disk->worker);
+    disk_readers_pause(&disk->readers);
 }
 
 bool real_disk_resume(struct real_disk *disk, bool forked)
 {
     return disk->worker == NULL ||
-           (disk_worker_resume(disk->log_worker, forked) && disk_worker_resume(disk->worker, forked));
+           (disk_worker_resume(disk->log_worker, forked) && disk_worker_resume(disk->worker, forked) &&
+            disk_readers_resume(&disk->readers, forked));
 }
 
 static void end_worker(struct real_disk *disk, struct disk_worker **worker)
@@ -601,7 +608,7 @@ static void end_worker(struct real_disk *disk, struct disk_worker **worker)
         return;
     *worker = NULL; /* so that finishing a job gives it no new one */
     disk_worker_stop(ended);
-    finish_all(disk, ended, false);
+    finish_all(disk, disk_worker_take(ended), false);
     disk_worker_free(ended);
 }
 
@@ -609,6 +616,7 @@ void real_disk_stop(struct real_disk *disk)
 {
     end_worker(disk, &disk->log_worker);
     end_worker(disk, &disk->worker);
+    finish_all(disk, disk_readers_stop(&disk->readers), false);
 }
 
 void real_disk_close(struct real_disk *disk)

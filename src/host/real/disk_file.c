@@ -363,6 +363,8 @@ static int run(struct disk_job *job)
         return write_durably(job);
     case DISK_FETCH:
         return fetch(job);
+    case DISK_READ:
+        return disk_file_read(job->fd, job->offset, (void *)(uintptr_t)job->data, (size_t)job->size);
     case DISK_WRITE:
         return write_behind(job);
     case DISK_SYNC:

@@ -10,6 +10,7 @@
 #include "base/panic.h"
 #include "base/time.h"
 #include "node/capabilities.h"
+#include "node/cold/cold_fetch.h"
 #include "node/part.h"
 #include "storage/value_files.h"
 
@@ -21,6 +22,10 @@ struct cold {
     struct value_files **orphans;
     uint32_t orphan_count, orphan_capacity;
     uint32_t open_count; /* of members that have files */
+    struct fetches fetches;
+    /* While a service is probed: */
+    struct node_fetching fetching;
+    bool may_begin;
 };
 
 struct member_cold {
@@ -71,8 +76,11 @@ static void read_value(void *context, uint64_t place, uint8_t *out, size_t size)
 {
     struct member *member = context;
     struct node *node = member->node;
-    int result = value_files_read(member_cold_of(member)->files, place, out, size);
     node->counters.cold_reads++;
+    if (fetches_take(&cold_of(node)->fetches, place, out))
+        return;
+    node->counters.cold_reads_awaited++;
+    int result = value_files_read(member_cold_of(member)->files, place, out, size);
     if (result == OK)
         return;
     node->begins_anew |= !node->failed;
@@ -82,6 +90,14 @@ static void read_value(void *context, uint64_t place, uint8_t *out, size_t size)
               member->spec->name, result);
     node->options->cache.halt(node->options->cache.context);
     invariant(false, "COLD a host that halts does not return");
+}
+
+static void want(void *context, uint64_t place, size_t size)
+{
+    struct member *member = context;
+    struct cold *cold = cold_of(member->node);
+    fetches_want(&cold->fetches, member_cold_of(member)->files, place, size, cold->may_begin, member->node->now_ns,
+                 &cold->fetching);
 }
 
 static void release(void *context, uint64_t place, size_t size)
@@ -94,12 +110,40 @@ static bool is_leaving(void *context, uint64_t place)
     return value_files_is_leaving(member_cold_of(context)->files, place);
 }
 
+/* ---- for fronts ---- */
+
+bool node_may_have_cold(const struct node *node)
+{
+    return node->options->cache.halt != nullptr;
+}
+
+bool node_has_cold(const struct node *node)
+{
+    return cold_of(node)->open_count > 0;
+}
+
+struct node_fetching node_fetch(struct node *node, uint32_t group, const struct command *command, bool may_begin)
+{
+    struct cold *cold = cold_of(node);
+    const struct member *member = node_member_of(node, group);
+    cold->fetching = (struct node_fetching){};
+    cold->may_begin = may_begin;
+    if (member != nullptr && member_cold_of(member)->files != nullptr && member->service->probe != nullptr)
+        member->service->probe(member->service_self, command);
+    return cold->fetching;
+}
+
+bool node_is_fetching(const struct node *node, uint64_t place)
+{
+    return fetches_is_reading(&cold_of(node)->fetches, place);
+}
+
 /* ---- members ---- */
 
 /* Members that must write equal checkpoints keep all in memory. */
 static bool has_door(const struct member *member)
 {
-    return member->node->options->cache.halt != nullptr && member->memory != nullptr &&
+    return node_may_have_cold(member->node) && member->memory != nullptr &&
            group_can(member->spec)->checkpoint_alone;
 }
 
@@ -112,6 +156,7 @@ static void open_home(struct member *member)
     uint64_t file_bytes = smaller(larger(node->options->wal_segment_bytes, FILE_BYTES_MIN), FILE_BYTES_MAX);
     *home = (struct value_home){
         .disk = node->disk, .heap = node->heap, .file_bytes = file_bytes, .start = node->incarnation};
+    cold_of(node)->fetches.heap = node->heap;
     value_home_sweep(home);
 }
 
@@ -121,7 +166,7 @@ static void set_cache(struct member *member)
     struct member_cold *state = member_cold_of(member);
     if (!has_door(member))
         return;
-    state->door = (struct cold_door){member, put, read_value, release, is_leaving};
+    state->door = (struct cold_door){member, put, read_value, want, release, is_leaving};
     member->memory->cache.door = &state->door;
     member->memory->cache.heap_bytes = member->node->options->cache.heap_bytes;
     member->memory->cache.value_bytes_min = member->node->options->cache.value_bytes_min;
@@ -132,6 +177,7 @@ static void write_and_reclaim(struct member *member)
 {
     struct node *node = member->node;
     struct member_cold *state = member_cold_of(member);
+    fetches_expire(&cold_of(node)->fetches, node->now_ns);
     if (state->files == nullptr || node->failed)
         return;
     if (figures_of(member).has_failed && state->retry_ns == 0)
@@ -177,7 +223,7 @@ static void close_all(struct node *node)
 static void disk_complete(struct node *node, uint64_t token, int status)
 {
     struct cold *cold = cold_of(node);
-    if (disk_token_owner(token) != DISK_TOKEN_VALUES)
+    if (disk_token_owner(token) != DISK_TOKEN_VALUES || fetches_complete(&cold->fetches, token, status, node->now_ns))
         return;
     for (struct member *member = node->awake; member != nullptr; member = member->rest.next) {
         struct value_files *files = member_cold_of(member)->files;

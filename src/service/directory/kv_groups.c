@@ -324,6 +324,11 @@ static void groups_foresee(const void *service, struct span commands)
     kv_service.foresee(((const struct kv_groups *)service)->kv, commands);
 }
 
+static void groups_probe(const void *service, const struct command *command)
+{
+    kv_service.probe(((const struct kv_groups *)service)->kv, command);
+}
+
 static bool groups_keeps_quiet(const void *service, const struct command *command)
 {
     return kv_service.keeps_quiet(((const struct kv_groups *)service)->kv, command);
@@ -362,6 +367,7 @@ const struct service kv_groups_service = {
     .create = groups_create,
     .deliver = groups_deliver,
     .foresee = groups_foresee,
+    .probe = groups_probe,
     .keeps_quiet = groups_keeps_quiet,
     .hear = groups_hear,
     .speaks_on_demand = true,

@@ -9,6 +9,7 @@
 #include "service/kv/kv.h"
 
 #include "service/kv/call/kv_answer.h"
+#include "service/kv/kv_probe.h"
 #include "service/kv/kv_reclaim.h"
 #include "service/kv/kv_watchers.h"
 #include "service/kv/limits/kv_bound.h"
@@ -385,6 +386,7 @@ const struct service kv_service = {
     .create = kv_create,
     .deliver = kv_deliver,
     .foresee = kv_foresee,
+    .probe = kv_probe,
     .keeps_quiet = kv_keeps_quiet,
     .hear = kv_hear,
     .speaks_on_demand = true,

@@ -295,9 +295,10 @@ static int perform(struct mirror *mirror, const struct disk_request *request, bo
     return result == OK ? DISK_DONE : result;
 }
 
+/* A side that is given up while it hangs could later write to the memory of a read. */
 static int door_submit(struct disk *door, const struct disk_request *request)
 {
-    return perform(mirror_of(door), request, false);
+    return request->op == DISK_READ ? ERROR_INVALID : perform(mirror_of(door), request, false);
 }
 
 static int door_now(struct disk *door, const struct disk_request *request)

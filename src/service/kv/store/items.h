@@ -144,6 +144,8 @@ struct items_residence {
     struct cold_value *value; /* NULL: it has no place outside the memory */
 };
 struct items_residence items_residence_at(const struct items *items, uint64_t rank);
+/* That of the block in which items_search would end. */
+struct cold_value *items_cold_value_of(const struct items *items, const struct item_key *key);
 /* Makes that block cold, also for the rows that share its parent. The row must not lodge. False: there is no room. */
 bool items_cool(struct items *items, uint64_t rank);
 

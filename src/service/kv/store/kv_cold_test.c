@@ -145,6 +145,36 @@ static void a_long_row_leaves_the_memory_while_it_grows(void **)
     assert_int_equal(reads_of("HGET hash sought"), 1);
 }
 
+static void the_probe_names_what_a_command_reads(void **)
+{
+    static const char *const lines[] = {
+        "GET s", "MGET s absent t", "APPEND s x", "HGETALL short", "HSET short f 2", "HGET h sought", "HMGET h sought 1",
+        "HINCRBY h sought 1", "SISMEMBER e sought", "ZSCORE z sought", "LPOP l", "RPOP l", "EVAL return(redis.call("
+        "'GET',KEYS[1])) 1 t", "SET s new", "STRLEN t", "EXPIRE short 100", "LLEN l", "DEL t h"};
+    repeat(1, "MSET s ~ t ~");
+    repeat(1, "HSET short f 1");
+    repeat(300, "HSET h #### ~ sought 1");
+    repeat(300, "SADD e ####~ sought");
+    repeat(300, "ZADD z # ####~ 1 sought");
+    repeat(300, "RPUSH l ~");
+    uint64_t reads = 0;
+    for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
+        struct command command;
+        tidy();
+        shelf.round++;
+        shelf.reads = shelf.wishes = shelf.unforeseen_reads = 0;
+        (void)kv_test_run(twin, lines[i]);
+        assert_true(command_open(buffer_span(&twin->command), &command));
+        kv_service.probe(cold->kv, &command);
+        assert_int_equal(shelf.reads, 0);
+        (void)kv_test_run(cold, lines[i]);
+        if (shelf.unforeseen_reads > 0 || shelf.wishes != shelf.reads)
+            fail_msg("%s reads other values than its probe names", lines[i]);
+        reads += shelf.reads;
+    }
+    assert_in_range(reads, 13, 16);
+}
+
 static void the_memory_keeps_what_is_read_often(void **)
 {
     const uint64_t heap_bytes = cold->kv->memory.cache.heap_bytes = heap_used(cold->heap) + (1 << 20);
@@ -263,6 +293,7 @@ int main(void)
         TEST(only_what_needs_the_bytes_reads_them),
         TEST(whole_rows_are_handled_without_a_read),
         TEST(a_long_row_leaves_the_memory_while_it_grows),
+        TEST(the_probe_names_what_a_command_reads),
         TEST(the_memory_keeps_what_is_read_often),
         TEST(all_values_leave_the_places_that_are_leaving),
         TEST(nobody_can_tell_which_strings_are_cold),

@@ -11,7 +11,9 @@ enum { PLACES = 1 << 19 };
 static struct shelf {
     struct buffer values[PLACES];
     bool is_taken[PLACES];
+    uint32_t wanted_in[PLACES], round;
     uint64_t last, leaving_below, reads;
+    uint64_t wishes, unforeseen_reads; /* of places that were not wanted in this round */
     unsigned refusals_percent;
     struct random dice;
     struct heap *heap;
@@ -34,6 +36,14 @@ static void read_value(void *, uint64_t place, uint8_t *out, size_t size)
     if (size > 0)
         memcpy(out, shelf.values[place].data, size);
     shelf.reads++;
+    shelf.unforeseen_reads += shelf.wanted_in[place] != shelf.round;
+}
+
+static void want(void *, uint64_t place, size_t size)
+{
+    assert_true(shelf.is_taken[place] && shelf.values[place].size == size);
+    shelf.wishes += shelf.wanted_in[place] != shelf.round;
+    shelf.wanted_in[place] = shelf.round;
 }
 
 static void release(void *, uint64_t place, size_t size)
@@ -50,7 +60,7 @@ static bool is_leaving(void *, uint64_t place)
 
 static const struct cold_door *shelf_open(struct heap *heap, uint64_t seed)
 {
-    static const struct cold_door door = {nullptr, put, read_value, release, is_leaving};
+    static const struct cold_door door = {nullptr, put, read_value, want, release, is_leaving};
     memset(&shelf, 0, sizeof shelf);
     shelf.heap = heap;
     random_seed(&shelf.dice, seed);

@@ -44,6 +44,48 @@ static void data_that_fits_writes_no_file(void **)
     assert_int_equal(damage_files(1), 0);
 }
 
+/* Sends the commands, and keeps the one read that they begin from completing. */
+static struct disk_testing_pending hold_read_of(const char *commands)
+{
+    struct disk_testing *disk = &bench_machine(bench, 1)->disk;
+    disk->completes_later = true;
+    send_to(client, commands);
+    assert_true(disk->pending_count == 1 && disk->pending[0].op == DISK_READ);
+    return disk->pending[--disk->pending_count];
+}
+
+static void let_complete(struct disk_testing_pending read)
+{
+    struct disk_testing *disk = &bench_machine(bench, 1)->disk;
+    disk->pending[disk->pending_count++] = read;
+    pass(10);
+}
+
+static void a_slow_read_holds_up_only_its_connection(void **)
+{
+    found();
+    const struct disk_testing_pending read = hold_read_of("APPEND k s;ECHO behind");
+    struct connection *other = connect_to(1);
+    ask(other, "SET other 1;STRLEN k", "+OK :5");
+    pass(5000);
+    assert_int_equal(connection_output(client).size, 0);
+    let_complete(read);
+    hears(client, ":6 $6 behind");
+    assert_int_equal(node_counters(node_at(1))->cold_reads, 1);
+    assert_int_equal(node_counters(node_at(1))->cold_reads_awaited, 0);
+}
+
+static void a_value_may_change_while_it_is_fetched(void **)
+{
+    found();
+    const struct disk_testing_pending read = hold_read_of("GET k");
+    struct connection *other = connect_to(1);
+    ask(other, "SET k newer", "+OK");
+    let_complete(read);
+    hears(client, "$5 newer");
+    assert_int_equal(node_counters(node_at(1))->cold_reads_awaited, 0);
+}
+
 static void expect_silent_stop(const char *commands)
 {
     assert_int_equal(damage_files(1), 1);
@@ -102,6 +144,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(data_that_fits_writes_no_file, tear_down),
+        cmocka_unit_test_teardown(a_slow_read_holds_up_only_its_connection, tear_down),
+        cmocka_unit_test_teardown(a_value_may_change_while_it_is_fetched, tear_down),
         cmocka_unit_test_teardown(a_read_of_a_damaged_value_gets_no_answer, tear_down),
         cmocka_unit_test_teardown(an_update_of_a_damaged_value_is_executed_again, tear_down),
         cmocka_unit_test_teardown(a_script_that_meets_a_damaged_leaf_is_executed_once, tear_down),

@@ -1,0 +1,9 @@
+/* Which cold values a command is likely to read (service.probe). */
+#ifndef LOCKSTEP_SERVICE_KV_KV_PROBE_H
+#define LOCKSTEP_SERVICE_KV_KV_PROBE_H
+
+#include "contract/command.h"
+
+void kv_probe(const void *self, const struct command *command);
+
+#endif
