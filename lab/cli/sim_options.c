@@ -192,7 +192,7 @@ static const struct option sim_table[] = {
     {"increments", 0, OPTION_ON, NULL, AT(campaign.world.increments),
      .help = "write incremental checkpoints of kv, as real nodes do only when they have much data"},
     {"cold", 0, OPTION_ON, NULL, AT(campaign.world.cold),
-     .help = "have each node draw how many of the strings of kv it keeps in memory, and the rest in files"},
+     .help = "have each node draw how many of the values of kv it keeps in memory, and the rest in files"},
     {"scrub", 0, OPTION_WORD, "no|yes|rot", AT(campaign.world.scrub),
      .help = "scrub without pause, and count each false alarm as a violation; with `rot`, bits of the nodes' memory "
              "and files flip too"},

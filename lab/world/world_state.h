@@ -161,7 +161,7 @@ struct process {
     struct clock clock;
     /* A turn begins when the disk lets it, which can be ahead of the world's time. */
     int64_t turned_at_ns, turned_mono_ns; /* of the last turn, by the world's clock and by its own */
-    void *halt_landing; /* world_cache.c */
+    void *halt_landing;                   /* world_cache.c */
     uint64_t life; /* counts starts */
     uint64_t boots, connects, runs; /* ordinals of draws: starts that were tried, connections, runs */
     uint64_t turn_key;              /* of the draws of its runs */

@@ -62,8 +62,8 @@ struct value_fetch {
     uint64_t place;
     uint32_t size, seed;
 };
-/* DISK_PENDING: a completion with that token will come. DISK_DONE: the blocks are there. Else nothing has begun, because
- * the value is still in a batch, or the memory or the disk refuses. */
+/* DISK_PENDING: a completion with that token will come. DISK_DONE: the blocks are there. Else nothing has begun,
+ * because the value is still in a batch, or the memory or the disk refuses. */
 int value_files_fetch(struct value_files *files, uint64_t place, size_t size, uint64_t token, struct value_fetch *out);
 /* After a completion without an error. False: the value is damaged. */
 bool value_fetch_copy(const struct value_fetch *fetch, uint8_t *out);

@@ -1,4 +1,4 @@
-/* Some nodes drop strings from their memory and read them back from value files, and the others do not. So the digests
+/* Some nodes drop values from their memory and read them back from value files, and the others do not. So the digests
  * and the clients' replies show that nobody can tell. Each node's cache changes from time to time, down to nothing. */
 #include "lab/mix/feature.h"
 

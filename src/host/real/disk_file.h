@@ -14,7 +14,7 @@ struct disk_job {
     struct disk_job *next_unlinking; /* for disk_table.h */
     enum disk_op op;
     int directory;        /* descriptor of the data directory */
-    int fd;               /* WRITE_DURABLE, WRITE, SYNC */
+    int fd;               /* of an operation that takes a handle */
     bool synced;          /* the descriptor was opened with O_DSYNC */
     uint32_t handle;
     uint64_t offset;
@@ -40,7 +40,8 @@ void disk_job_give_up(struct disk_job *job);
 int disk_error_from_errno(int error);
 
 /* Opens a file of the directory. Log files ("log-…") bypass the page cache and are durable write by write; where the
- * file system has no O_DIRECT they are only the latter. Returns a descriptor or a negative error. */
+ * file system has no O_DIRECT they are only the latter. Value files ("values-…") bypass the cache too, since the
+ * node has its own. Returns a descriptor or a negative error. */
 int disk_file_open(int directory, const char *name, bool create, bool *synced);
 
 /* Opens a file that is about to be removed, so that its blocks stay until they are freed. A descriptor, or -1. */

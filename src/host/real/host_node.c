@@ -453,7 +453,8 @@ static void plant_cache([[maybe_unused]] struct real_host *host)
 #ifdef LOCKSTEP_ADVERSARY
     const char *bytes = getenv("LOCKSTEP_PLANTED_CACHE");
     if (bytes != NULL)
-        host->node_options.cache = (struct node_cache){.halt = halt, .context = host, .heap_bytes = strtoull(bytes, NULL, 10)};
+        host->node_options.cache =
+            (struct node_cache){.halt = halt, .context = host, .heap_bytes = strtoull(bytes, NULL, 10)};
 #endif
 }
 

@@ -86,7 +86,8 @@ bool fetches_complete(struct fetches *fetches, uint64_t token, int status, int64
     if (disk_token_value(token) < FETCH_TOKEN)
         return false;
     uint64_t position = disk_token_value(token) - FETCH_TOKEN;
-    invariant(position < fetches->count && fetches->list[position].state == IS_READING, "COLD what completes was begun");
+    invariant(position < fetches->count && fetches->list[position].state == IS_READING,
+              "COLD what completes was begun");
     fetches->list[position].state = status == OK ? IS_READ : HAS_FAILED;
     fetches->list[position].wanted_ns = now_ns;
     return true;

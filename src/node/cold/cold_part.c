@@ -143,8 +143,7 @@ bool node_is_fetching(const struct node *node, uint64_t place)
 /* Members that must write equal checkpoints keep all in memory. */
 static bool has_door(const struct member *member)
 {
-    return node_may_have_cold(member->node) && member->memory != nullptr &&
-           group_can(member->spec)->checkpoint_alone;
+    return node_may_have_cold(member->node) && member->memory != nullptr && group_can(member->spec)->checkpoint_alone;
 }
 
 static void open_home(struct member *member)

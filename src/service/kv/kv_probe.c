@@ -1,7 +1,8 @@
 /* Which cold values a command is likely to read (kv_probe.h).
  *
  * A string or a short row is one value. Of a long row, only the leaves are named that follow from the arguments alone:
- * those of a field or member, and those at the ends. What a command finds only on its way is read when it gets there. */
+ * those of a field or member, and those at the ends. What a command finds only on its way is read when it gets there.
+ */
 #include "service/kv/kv_probe.h"
 
 #include "front/resp/tx/coordinator.h"
@@ -15,8 +16,8 @@ enum need : uint8_t {
     FIRST_LEAF,
     LAST_LEAF,
     BOTH_ENDS,
-    ONE_NAME,      /* the second argument is a field or member */
-    ALL_NAMES,     /* and so are all behind it */
+    ONE_NAME,       /* the second argument is a field or member */
+    ALL_NAMES,      /* and so are all behind it */
     NAMES_IN_PAIRS, /* each is followed by a value */
     LAST_NAME,
 };

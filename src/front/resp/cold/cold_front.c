@@ -64,7 +64,8 @@ static void look(struct front *front)
     cold_of(front)->attends = node_has_cold(front->node);
     if (cold_of(front)->attends)
         front_attend(front, FRONT_PART_cold);
-    for (struct connection *connection = park_first(front, PARK_COLD), *next; connection != nullptr; connection = next) {
+    for (struct connection *connection = park_first(front, PARK_COLD), *next; connection != nullptr;
+         connection = next) {
         next = park_behind(connection, PARK_COLD);
         if (!node_is_fetching(front->node, cold_connection_of(connection)->awaited))
             park_go_on(connection);

@@ -107,8 +107,8 @@ static uint64_t prefix_behind_stem(const struct item_branch *branch, const struc
 }
 
 /* The last leaf that does not begin behind the key, else the first; `rank` is that of its first item. */
-[[gnu::always_inline]] static inline const struct item_node *
-leaf_of(const struct item_node *node, const struct item_key *key, uint64_t *rank)
+[[gnu::always_inline]] static inline const struct item_node *leaf_of(const struct item_node *node,
+                                                                     const struct item_key *key, uint64_t *rank)
 {
     uint64_t prefix = prefix_of(span_of(key->head, 8)), before = 0;
     if (key->head_size < 8)

@@ -1,0 +1,94 @@
+#!/usr/bin/python3
+"""Values of all types in value files, in a real process: many clients read them at once, and they outlast a kill and a
+damaged file. LOCKSTEP_PLANTED_CACHE leaves the node no memory for them."""
+import glob
+import hashlib
+import os
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+
+from gateway_cluster import Process
+from support.ports import free_ports
+from support.resp import Client
+from support.waiting import until
+
+COUNT = 500
+READERS = 8
+
+
+def value(number):
+    return hashlib.sha256(str(number).encode()).hexdigest() * 16
+
+
+def writes(number):
+    text = value(number)
+    return [f"SET string:{number} {text}", f"HSET short:{number} f {text}", f"HSET hash {number} {text}",
+            f"RPUSH list {text}", f"SADD set {text}", f"ZADD zset {number} {text}",
+            f"XADD stream 1-{number + 1} f {text}"]
+
+
+def check(port, numbers):
+    client = Client(port)
+    for number in numbers:
+        text, entry = value(number), f"1-{number + 1}"
+        replies = client(f"GET string:{number}", f"HGET short:{number} f", f"HGET hash {number}",
+                         f"LINDEX list {number}", f"SISMEMBER set {text}", f"ZRANK zset {text}",
+                         f"XRANGE stream {entry} {entry}")
+        assert replies == [text] * 4 + [1, number, [[entry, ["f", text]]]], number
+    client.close()
+
+
+def await_cold(port, data):
+    until("the node answers", lambda: Client(port)("EXISTS hash") == 1, despite=(OSError,))
+    files = os.path.join(data, "values-*")
+    until("the values are in files", lambda: sum(map(os.path.getsize, glob.glob(files))) > 8 * COUNT * len(value(0)),
+          despite=(OSError,))
+    return glob.glob(files)
+
+
+def check_all(port):
+    with ThreadPoolExecutor(READERS) as pool:
+        list(pool.map(lambda first: check(port, range(first, COUNT, READERS)), range(READERS)))
+
+
+def exercise(server, port, data):
+    until("the node takes writes", lambda: Client(port)("SET up 1") == "OK", despite=(OSError,))
+    client = Client(port)
+    for number in range(COUNT):
+        client(*writes(number))
+    await_cold(port, data)
+    check_all(port)
+
+    server.kill()
+    server.start()
+    for name in await_cold(port, data):
+        with open(name, "r+b") as file:
+            file.write(bytes(os.path.getsize(name)))
+            file.flush()
+            os.fsync(file.fileno())
+    with suppress(OSError):
+        check(port, range(COUNT))
+    assert server.process.wait(30) == 1
+    assert server.said("Nothing is lost: start the node again")
+
+    server.start()
+    await_cold(port, data)
+    check_all(port)
+
+
+def main():
+    os.environ["LOCKSTEP_PLANTED_CACHE"] = "0"
+    with tempfile.TemporaryDirectory(prefix="lockstep-cold-") as root:
+        port, data = free_ports(1), os.path.join(root, "data")
+        server = Process(os.path.join(root, "log"), "server", "--listen", f"127.0.0.1:{port}", "--data", data).start()
+        try:
+            exercise(server, port, data)
+        finally:
+            server.kill()
+            with open(server.log, encoding="utf-8") as log:
+                print(log.read())
+
+
+if __name__ == "__main__":
+    main()
