@@ -53,15 +53,19 @@ static void lower_limit(struct world *world, struct process *process)
     process_wake(process, world->now_ns);
 }
 
-/* Only members that vote have a say in a group's share. */
+/* Only members that vote have a say in a group's share. If a group has had no leader yet, a share of the first limit
+ * may still be on its way. */
 static bool has_told_groups(const struct process *process)
 {
     uint64_t most = memory_for_data(process->options.memory_bytes);
     struct node_group_status status;
-    for (uint32_t i = 0, group; node_group_number(process->node, i, &group); i++)
-        if (node_group_status(process->node, group, &status) && status.member.voter &&
-            node_shares(process->node, group).own_bytes > most + most / SLACK_PARTS)
+    for (uint32_t i = 0, group; node_group_number(process->node, i, &group); i++) {
+        if (!node_group_status(process->node, group, &status) || !status.member.voter)
+            continue;
+        uint64_t own_bytes = node_shares(process->node, group).own_bytes;
+        if (own_bytes > most + most / SLACK_PARTS || (own_bytes == 0 && status.pending_updates > 0))
             return false;
+    }
     return true;
 }
 
