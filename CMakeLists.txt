@@ -164,6 +164,9 @@ target_include_directories(lockstep_service SYSTEM PRIVATE ${XXHASH_INCLUDE_DIRS
 lockstep_add_lua51(lockstep_service)
 lockstep_module(storage DIR src/storage DEPENDS base contract)
 lockstep_module(node DIR src/node DEPENDS storage contract protocol service placement TESTS_NEED registry)
+if(LOCKSTEP_TESTS)
+  target_link_options(old_logs_test PRIVATE LINKER:--wrap=items_digest) # the test says why
+endif()
 lockstep_module(access DIR src/access DEPENDS node TESTS_NEED registry)
 # Each front is a module of its own, whose folder the list of fronts names.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS src/host/fronts/front_list.h)

@@ -202,6 +202,7 @@ static const struct exhibit_spare sharded_spares[] = {
     {"slots-not-covered", "takes a split: points_test.c finds it"},
     {"absent-shard-counts", "takes a shard that comes back: world_marker_test.c finds it"},
     {"prefix-not-entered", "takes shards: world_prefixes_test.c finds it"},
+    {"cold", "takes a damaged value file: cold_nodes_test.c finds it"},
     {"prefix", "takes shards: world_prefixes_test.c finds it"},
     {"shard", "takes a split: world_shards_test.c finds it"},
     {"letters-not-awaited", "takes a merge: tx_test.c finds it"},

@@ -11,12 +11,9 @@ struct node;
 bool node_may_have_cold(const struct node *node);
 bool node_has_cold(const struct node *node);
 
-struct node_fetching {
-    uint64_t awaited; /* one of the places that are being read for the command; 0: it need not wait */
-    bool has_begun;   /* any read, in this call */
-};
-/* Ask again when the awaited read has ended. Without `may_begin`, it only looks for reads that are under way. */
-struct node_fetching node_fetch(struct node *node, uint32_t group, const struct command *command, bool may_begin);
-bool node_is_fetching(const struct node *node, uint64_t place);
+/* Begins to read what the command is likely to need. Returns the number of one of those reads, and is to be asked again
+ * when that has ended. 0: the command need not wait. */
+uint32_t node_fetch(struct node *node, uint32_t group, const struct command *command);
+bool node_is_fetching(const struct node *node, uint32_t number);
 
 #endif

@@ -233,6 +233,15 @@ static inline bool command_wraps(uint16_t op)
 enum { COMMAND_WRAPPERS_MAX = 4 }; /* around one command */
 /* False: it wraps none, one that is malformed, or too many. `inner` may be `command`. */
 bool command_unwrap(const struct command *command, struct command *inner);
+
+/* Without the GUARD or ONCE around it. */
+static inline struct command command_innermost(struct command command)
+{
+    while (command_unwrap(&command, &command))
+        ;
+    return command;
+}
+
 /* `inner` may be NULL, for an op that clients do not have. */
 bool command_may_wrap(uint16_t wrapper, const struct command_spec *inner);
 

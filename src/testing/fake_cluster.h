@@ -5,6 +5,7 @@
 #include "base/error.h"
 #include "node/backup/node_backup.h"
 #include "node/node_balance.h"
+#include "node/node_cold.h"
 #include "node/node_repair.h"
 #include "node/node_service_log.h"
 #include "node/node_totals.h"
@@ -245,6 +246,26 @@ const struct group_figures *node_group_figures(const struct node *node, uint32_t
 {
     (void)node, (void)group;
     return NULL;
+}
+
+bool node_may_have_cold(const struct node *)
+{
+    return false;
+}
+
+bool node_has_cold(const struct node *)
+{
+    return false;
+}
+
+uint32_t node_fetch(struct node *, uint32_t, const struct command *)
+{
+    return 0;
+}
+
+bool node_is_fetching(const struct node *, uint32_t)
+{
+    return false;
 }
 
 struct shard_totals node_shard_totals(const struct node *node, uint32_t group)

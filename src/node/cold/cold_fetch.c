@@ -12,6 +12,7 @@ static const uint64_t FETCH_TOKEN = UINT64_C(1) << 32; /* those of the files' wr
 struct fetch {
     struct value_fetch value; /* its place is 0 while this is free */
     enum { IS_READING, IS_READ, HAS_FAILED } state;
+    uint32_t number;
     int64_t wanted_ns;
 };
 
@@ -46,29 +47,29 @@ static struct fetch *begin(struct fetches *fetches, struct value_files *files, u
     if (result < 0)
         return nullptr;
     fetch->state = result == DISK_PENDING ? IS_READING : IS_READ;
+    fetch->number = fetches->last_number = fetches->last_number % UINT32_MAX + 1;
     fetches->count += position == fetches->count;
     fetches->bytes += size;
     return fetch;
 }
 
-void fetches_want(struct fetches *fetches, struct value_files *files, uint64_t place, size_t size, bool may_begin,
-                  int64_t now_ns, struct node_fetching *out)
+uint32_t fetches_want(struct fetches *fetches, struct value_files *files, uint64_t place, size_t size, int64_t now_ns)
 {
     struct fetch *fetch = find(fetches, place);
-    if (fetch == nullptr && may_begin) {
-        fetch = begin(fetches, files, place, size);
-        out->has_begun |= fetch != nullptr;
-    }
     if (fetch == nullptr)
-        return;
+        fetch = begin(fetches, files, place, size);
+    if (fetch == nullptr)
+        return 0;
     fetch->wanted_ns = now_ns;
-    out->awaited = fetch->state == IS_READING ? place : out->awaited;
+    return fetch->state == IS_READING ? fetch->number : 0;
 }
 
-bool fetches_is_reading(const struct fetches *fetches, uint64_t place)
+bool fetches_is_reading(const struct fetches *fetches, uint32_t number)
 {
-    const struct fetch *fetch = find(fetches, place);
-    return fetch != nullptr && fetch->state == IS_READING;
+    for (uint32_t i = 0; i < fetches->count; i++)
+        if (fetches->list[i].number == number)
+            return fetches->list[i].state == IS_READING;
+    return false;
 }
 
 bool fetches_take(struct fetches *fetches, uint64_t place, uint8_t *out)

@@ -5,7 +5,6 @@
 #ifndef LOCKSTEP_NODE_COLD_COLD_FETCH_H
 #define LOCKSTEP_NODE_COLD_COLD_FETCH_H
 
-#include "node/node_cold.h"
 #include "storage/value_files.h"
 
 /* It begins as zeros, but for the heap. */
@@ -13,13 +12,14 @@ struct fetches {
     struct heap *heap;
     struct fetch *list; /* a token has the position in it */
     uint32_t count, capacity;
+    uint32_t last_number;
     uint64_t bytes;
 };
 
-/* Notes in `out` if the value is being read. If it cannot be read ahead, its command will wait for it later. */
-void fetches_want(struct fetches *fetches, struct value_files *files, uint64_t place, size_t size, bool may_begin,
-                  int64_t now_ns, struct node_fetching *out);
-bool fetches_is_reading(const struct fetches *fetches, uint64_t place);
+/* The number of the value's read, or 0 if none is under way. If it cannot be read ahead, the node waits for it later.
+ */
+uint32_t fetches_want(struct fetches *fetches, struct value_files *files, uint64_t place, size_t size, int64_t now_ns);
+bool fetches_is_reading(const struct fetches *fetches, uint32_t number);
 /* False: it is not here, or is damaged. */
 bool fetches_take(struct fetches *fetches, uint64_t place, uint8_t *out);
 /* Takes a whole token of the owner DISK_TOKEN_VALUES. False: it is not of a fetch. */

@@ -4,6 +4,8 @@
  * The files hold nothing that the checkpoints and the log lack. So a node that cannot read a value halts, and its next
  * start loses nothing, even if it is alone. The command that wanted the value cannot go on without it, and cannot be
  * taken back. */
+#include <string.h>
+
 #include "base/array.h"
 #include "base/compare.h"
 #include "base/error.h"
@@ -11,6 +13,8 @@
 #include "base/time.h"
 #include "node/capabilities.h"
 #include "node/cold/cold_fetch.h"
+#include "node/cold/cold_rules.h"
+#include "node/node_cold.h"
 #include "node/part.h"
 #include "storage/value_files.h"
 
@@ -23,9 +27,7 @@ struct cold {
     uint32_t orphan_count, orphan_capacity;
     uint32_t open_count; /* of members that have files */
     struct fetches fetches;
-    /* While a service is probed: */
-    struct node_fetching fetching;
-    bool may_begin;
+    uint32_t awaited; /* by the command that is being probed */
 };
 
 struct member_cold {
@@ -83,6 +85,10 @@ static void read_value(void *context, uint64_t place, uint8_t *out, size_t size)
     int result = value_files_read(member_cold_of(member)->files, place, out, size);
     if (result == OK)
         return;
+    if (rule_is_off(member->spec, COLD_DAMAGE_SERVED)) {
+        memset(out, 0, size);
+        return;
+    }
     node->begins_anew |= !node->failed;
     node_fail(node,
               "a value of group %s could not be read back from its file values-* (%s). Nothing is lost: start the node "
@@ -96,8 +102,8 @@ static void want(void *context, uint64_t place, size_t size)
 {
     struct member *member = context;
     struct cold *cold = cold_of(member->node);
-    fetches_want(&cold->fetches, member_cold_of(member)->files, place, size, cold->may_begin, member->node->now_ns,
-                 &cold->fetching);
+    uint32_t number = fetches_want(&cold->fetches, member_cold_of(member)->files, place, size, member->node->now_ns);
+    cold->awaited = number != 0 ? number : cold->awaited;
 }
 
 static void release(void *context, uint64_t place, size_t size)
@@ -122,20 +128,19 @@ bool node_has_cold(const struct node *node)
     return cold_of(node)->open_count > 0;
 }
 
-struct node_fetching node_fetch(struct node *node, uint32_t group, const struct command *command, bool may_begin)
+uint32_t node_fetch(struct node *node, uint32_t group, const struct command *command)
 {
     struct cold *cold = cold_of(node);
     const struct member *member = node_member_of(node, group);
-    cold->fetching = (struct node_fetching){};
-    cold->may_begin = may_begin;
+    cold->awaited = 0;
     if (member != nullptr && member_cold_of(member)->files != nullptr && member->service->probe != nullptr)
         member->service->probe(member->service_self, command);
-    return cold->fetching;
+    return cold->awaited;
 }
 
-bool node_is_fetching(const struct node *node, uint64_t place)
+bool node_is_fetching(const struct node *node, uint32_t number)
 {
-    return fetches_is_reading(&cold_of(node)->fetches, place);
+    return fetches_is_reading(&cold_of(node)->fetches, number);
 }
 
 /* ---- members ---- */
@@ -271,6 +276,7 @@ static const char *member_check(struct member *member)
 
 const struct node_part cold_part = {
     .name = "cold",
+    .rules = RULE_LIST(COLD_DAMAGE_SERVED),
     .member_check = member_check,
     .node_state_size = sizeof(struct cold),
     .member_state_size = sizeof(struct member_cold),

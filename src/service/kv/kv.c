@@ -313,7 +313,7 @@ static uint64_t digest_entry(struct kv *kv, uint64_t digest, const struct entry 
     if (entry->type == TYPE_STRING)
         return digest_bytes(kv, digest, entry_string(kv, entry));
     const struct items row = entry_items_view(kv, entry);
-    return hash_mix(digest, items_digest(&row, kv->spec->hash_key));
+    return items_digest(&row, kv->spec->hash_key, digest);
 }
 
 /* The digest covers everything that the future depends on: each entry, in the order of its table, and the time. */

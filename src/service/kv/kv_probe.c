@@ -5,7 +5,6 @@
  */
 #include "service/kv/kv_probe.h"
 
-#include "front/resp/tx/coordinator.h"
 #include "service/commands.h"
 #include "service/directory/directory_keys.h"
 #include "service/kv/store/kv_section.h"

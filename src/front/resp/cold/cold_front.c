@@ -3,8 +3,9 @@
 #include "front/resp/core/front_internal.h"
 #include "node/node_cold.h"
 
-/* What has been fetched may be gone again when the last of it arrives. So a command begins reads only so often. */
-enum { ROUNDS_MAX = 3 };
+/* What has been fetched may be gone again when the last of it arrives. So a command waits only so often, and then lets
+ * the node wait for what is still missing. */
+enum { WAITS_MAX = 16 };
 
 struct cold_front {
     bool attends;
@@ -12,9 +13,9 @@ struct cold_front {
 };
 
 struct cold_connection {
-    uint64_t awaited;
-    uint64_t command; /* the number of the one that has begun reads */
-    uint32_t rounds;
+    uint32_t awaited; /* the number of a read */
+    uint16_t command; /* the low bits of the number of the one that has waited */
+    uint16_t waits;
 };
 
 static const struct wait_reason for_cold_value = {.queue = PARK_COLD, .input = READ_A_LITTLE, .excuses_silence = true};
@@ -29,20 +30,20 @@ static struct cold_connection *cold_connection_of(const struct connection *conne
     return connection_state(connection, FRONT_PART_cold);
 }
 
-static struct node_fetching fetch(struct front_call *call, bool may_begin)
+static uint32_t fetch(struct front_call *call)
 {
     struct buffer *encoded = &cold_of(call->front)->command;
     struct span bytes = call->preview->laid_out;
     if (bytes.size == 0 && front_encode_call(encoded, call))
         bytes = buffer_span(encoded);
     struct command command;
-    struct node_fetching fetching = {};
+    uint32_t awaited = 0;
     if (command_open(bytes, &command)) {
         command.flags = front_flags(call->connection);
-        fetching = node_fetch(call->front->node, call->group, &command, may_begin);
+        awaited = node_fetch(call->front->node, call->group, &command);
     }
     buffer_free(encoded);
-    return fetching;
+    return awaited;
 }
 
 static enum front_outcome await_values(struct front_call *call)
@@ -51,12 +52,13 @@ static enum front_outcome await_values(struct front_call *call)
     struct cold_connection *state = cold_connection_of(connection);
     if (!cold_of(call->front)->attends)
         return FRONT_PASSED;
-    if (state->command != connection->commands)
-        *state = (struct cold_connection){.command = connection->commands};
-    const struct node_fetching fetching = fetch(call, state->rounds < ROUNDS_MAX);
-    state->rounds += fetching.has_begun;
-    state->awaited = fetching.awaited;
-    return fetching.awaited == 0 ? FRONT_PASSED : front_stall(connection, &for_cold_value);
+    if (state->command != (uint16_t)connection->commands)
+        *state = (struct cold_connection){.command = (uint16_t)connection->commands};
+    state->awaited = state->waits < WAITS_MAX ? fetch(call) : 0;
+    if (state->awaited == 0)
+        return FRONT_PASSED;
+    state->waits++;
+    return front_stall(connection, &for_cold_value);
 }
 
 static void look(struct front *front)

@@ -1,4 +1,5 @@
 /* Cold values at three whole nodes, of which the first keeps no value in memory. */
+#include "node/cold/cold_rules.h"
 #include "testing/front_nodes_testing.h"
 
 static struct connection *client;
@@ -10,9 +11,13 @@ static void halt(void *)
     longjmp(landing, 1);
 }
 
-static void found(void)
+static void found_with(const char *const *rules_off)
 {
     prepare(0);
+    for (uint32_t id = 1; id <= NODES; id++) {
+        bench_machine(bench, id)->options.allow_ablations = true;
+        bench_machine(bench, id)->spec.rules_off = rules_off;
+    }
     bench_machine(bench, 1)->options.cache = (struct node_cache){.halt = halt};
     bench_machine(bench, 2)->options.cache = (struct node_cache){.halt = halt, .heap_bytes = 8 << 20};
     start_and_join(true);
@@ -36,7 +41,7 @@ static unsigned damage_files(uint32_t id)
 
 static void data_that_fits_writes_no_file(void **)
 {
-    found();
+    found_with(nullptr);
     ask(client, "GET k;GET k", "$5 value $5 value");
     assert_int_equal(node_counters(node_at(1))->cold_reads, 1);
     assert_int_equal(damage_files(2), 0);
@@ -63,7 +68,7 @@ static void let_complete(struct disk_testing_pending read)
 
 static void a_slow_read_holds_up_only_its_connection(void **)
 {
-    found();
+    found_with(nullptr);
     const struct disk_testing_pending read = hold_read_of("APPEND k s;ECHO behind");
     struct connection *other = connect_to(1);
     ask(other, "SET other 1;STRLEN k", "+OK :5");
@@ -77,7 +82,7 @@ static void a_slow_read_holds_up_only_its_connection(void **)
 
 static void a_value_may_change_while_it_is_fetched(void **)
 {
-    found();
+    found_with(nullptr);
     const struct disk_testing_pending read = hold_read_of("GET k");
     struct connection *other = connect_to(1);
     ask(other, "SET k newer", "+OK");
@@ -106,7 +111,7 @@ static void expect_silent_stop(const char *commands)
 
 static void a_read_of_a_damaged_value_gets_no_answer(void **)
 {
-    found();
+    found_with(nullptr);
     expect_silent_stop("GET k");
     ask(client, "GET k", "$5 value");
     assert_int_equal(damage_files(1), 1);
@@ -114,22 +119,30 @@ static void a_read_of_a_damaged_value_gets_no_answer(void **)
 
 static void an_update_of_a_damaged_value_is_executed_again(void **)
 {
-    found();
+    found_with(nullptr);
     expect_silent_stop("APPEND k s");
     ask(client, "GET k", "$6 values");
 }
 
 static void a_script_that_meets_a_damaged_leaf_is_executed_once(void **)
 {
-    found();
+    found_with(nullptr);
     ask(client, "DEL k;HSET h f 1", ":1 :1");
     expect_silent_stop("EVAL redis.call([[INCR]],[[n]])return(redis.call([[HINCRBY]],[[h]],[[f]],1)) 0");
     ask(client, "GET n;HGET h f", "$1 1 $1 2");
 }
 
+static void without_the_rule_the_damage_is_served(void **)
+{
+    static const char *const rules_off[] = {COLD_DAMAGE_SERVED, nullptr};
+    found_with(rules_off);
+    assert_int_equal(damage_files(1), 1);
+    ask(client, "BITCOUNT k", ":0");
+}
+
 static void the_files_go_with_their_group(void **)
 {
-    found();
+    found_with(nullptr);
     ask(client, "DEL k;GROUP.CREATE g PROTOCOL raft PREFIX g:", ":1 +OK");
     pass(3000);
     ask(client, "SET g:k value", "+OK");
@@ -149,6 +162,7 @@ int main(void)
         cmocka_unit_test_teardown(a_read_of_a_damaged_value_gets_no_answer, tear_down),
         cmocka_unit_test_teardown(an_update_of_a_damaged_value_is_executed_again, tear_down),
         cmocka_unit_test_teardown(a_script_that_meets_a_damaged_leaf_is_executed_once, tear_down),
+        cmocka_unit_test_teardown(without_the_rule_the_damage_is_served, tear_down),
         cmocka_unit_test_teardown(the_files_go_with_their_group, tear_down),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);

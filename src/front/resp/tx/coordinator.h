@@ -179,14 +179,6 @@ static inline bool tx_text_begins(struct span text, const char *word)
     return text.size >= strlen(word) && memcmp(text.data, word, strlen(word)) == 0;
 }
 
-/* Without the GUARD or ONCE around it. */
-static inline struct command command_innermost(struct command command)
-{
-    while (command_unwrap(&command, &command))
-        ;
-    return command;
-}
-
 /* coordinator.c */
 /* Of a job that has had no attempt. */
 struct lessons coordinator_no_lessons(struct heap *heap);

@@ -83,8 +83,8 @@ struct item items_at(const struct items *items, uint64_t rank);
 struct span items_first_key_start(const struct items *items);
 enum { ITEMS_KEY_START_MIN = 64 };
 
-/* Equal for rows with the same items. It counts as no work, and needs no disk. */
-uint64_t items_digest(const struct items *items, const uint64_t hash_key[2]);
+/* Folds the items into a digest, whatever blocks they lie in. It counts as no work, and needs no disk. */
+uint64_t items_digest(const struct items *items, const uint64_t hash_key[2], uint64_t digest);
 
 /* In a row of ascending keys: `rank` is that of the first item whose key is not less, or the count. True when its key
  * is equal; then it is in `found`, unless that is NULL. */
@@ -144,7 +144,7 @@ struct items_residence {
     struct cold_value *value; /* NULL: it has no place outside the memory */
 };
 struct items_residence items_residence_at(const struct items *items, uint64_t rank);
-/* That of the block in which items_search would end. */
+/* That of the block in which items_search is likely to end. It needs no disk. */
 struct cold_value *items_cold_value_of(const struct items *items, const struct item_key *key);
 /* Makes that block cold, also for the rows that share its parent. The row must not lodge. False: there is no room. */
 bool items_cool(struct items *items, uint64_t rank);

@@ -12,13 +12,21 @@ const struct item_node *stub_fetch(const struct item_node *stub)
 /* ---- the digest is a polynomial in the items' hashes, so that of a row follows from its parts', wherever it is cut
  * (Karp and Rabin, "Efficient randomized pattern-matching algorithms", 1987) ---- */
 
-static const uint64_t BASE = UINT64_C(0x9e3779b97f4a7c15);
+__extension__ typedef unsigned __int128 wide;
+static const uint64_t PRIME = (UINT64_C(1) << 61) - 1, BASE = UINT64_C(0x1e3779b97f4a7c15);
+
+/* factor * other + summand, modulo the prime. The first two are below it. */
+static uint64_t multiply_add(uint64_t factor, uint64_t other, uint64_t summand)
+{
+    wide sum = (wide)factor * other + summand;
+    return (((uint64_t)sum & PRIME) + (uint64_t)(sum >> 61)) % PRIME;
+}
 
 static uint64_t base_to(uint64_t exponent)
 {
     uint64_t power = 1;
-    for (uint64_t square = BASE; exponent > 0; exponent >>= 1, square *= square)
-        power *= (exponent & 1) != 0 ? square : 1;
+    for (uint64_t square = BASE; exponent > 0; exponent >>= 1, square = multiply_add(square, square, 0))
+        power = (exponent & 1) != 0 ? multiply_add(power, square, 0) : power;
     return power;
 }
 
@@ -29,19 +37,20 @@ static uint64_t digest_of(const struct item_node *node, const uint64_t hash_key[
     uint64_t digest = 0;
     for (size_t place = 0; place < node->count && node->height == 0; place++) {
         struct item item = leaf_item(node, place);
-        digest = digest * BASE +
-                 hash_mix(item.key.size, hash_keyed(hash_key, item.key.data, item.key.size + item.value.size));
+        uint64_t hash = hash_keyed(hash_key, item.key.data, item.key.size + item.value.size);
+        digest = multiply_add(digest, BASE, hash_mix(item.key.size, hash));
     }
     for (size_t place = 0; place < node->count && node->height > 0; place++) {
         const struct item_child *child = &as_branch(node)->children[place];
-        digest = digest * base_to(child->count) + digest_of(child->node, hash_key);
+        digest = multiply_add(digest, base_to(child->count), digest_of(child->node, hash_key));
     }
     return digest;
 }
 
-uint64_t items_digest(const struct items *items, const uint64_t hash_key[2])
+uint64_t items_digest(const struct items *items, const uint64_t hash_key[2], uint64_t digest)
 {
-    return items->root == nullptr ? 0 : hash_mix(count_below(items->root), digest_of(items->root, hash_key));
+    return hash_mix(hash_mix(digest, count_below(items->root)),
+                    items->root != nullptr ? digest_of(items->root, hash_key) : 0);
 }
 
 /* ---- going cold ---- */

@@ -75,12 +75,14 @@ static bool has_start(const struct item_key *key, struct span start)
     return size == start.size;
 }
 
-static bool begins_behind(const struct item_child *child, const struct item_key *key, uint64_t prefix)
+/* Without `may_read`, a key that only the disk could tell from the child's first is taken to be that one. */
+static inline bool begins_behind(const struct item_child *child, const struct item_key *key, uint64_t prefix,
+                                 bool may_read)
 {
     if (child->prefix != prefix)
         return child->prefix > prefix;
     const struct item_node *leaf = first_leaf(child->node);
-    if (leaf->is_stub && as_stub(leaf)->key_size == KEY_START_MAX && has_start(key, first_key(leaf)))
+    if (may_read && leaf->is_stub && as_stub(leaf)->key_size == KEY_START_MAX && has_start(key, first_key(leaf)))
         leaf = stub_fetch(leaf);
     return compare(first_key(leaf), key) > 0;
 }
@@ -108,7 +110,8 @@ static uint64_t prefix_behind_stem(const struct item_branch *branch, const struc
 
 /* The last leaf that does not begin behind the key, else the first; `rank` is that of its first item. */
 [[gnu::always_inline]] static inline const struct item_node *leaf_of(const struct item_node *node,
-                                                                     const struct item_key *key, uint64_t *rank)
+                                                                     const struct item_key *key, bool may_read,
+                                                                     uint64_t *rank)
 {
     uint64_t prefix = prefix_of(span_of(key->head, 8)), before = 0;
     if (key->head_size < 8)
@@ -119,7 +122,7 @@ static uint64_t prefix_behind_stem(const struct item_branch *branch, const struc
         size_t low = 0, high = node->count;
         while (high - low > 1) {
             size_t middle = (low + high) / 2;
-            if (begins_behind(&children[middle], key, sought))
+            if (begins_behind(&children[middle], key, sought, may_read))
                 high = middle;
             else
                 low = middle;
@@ -138,7 +141,7 @@ static uint64_t prefix_behind_stem(const struct item_branch *branch, const struc
 
 struct cold_value *items_cold_value_of(const struct items *items, const struct item_key *key)
 {
-    const struct item_node *leaf = leaf_of(items->root, key, &(uint64_t){0});
+    const struct item_node *leaf = leaf_of(items->root, key, false, &(uint64_t){0});
     return leaf->is_stub ? &as_stub(leaf)->value : NULL;
 }
 
@@ -148,7 +151,7 @@ bool items_search(const struct items *items, const struct item_key *key, uint64_
     if (items->root == NULL)
         return false;
     count_descent(items, 3, key->tail.size / 16);
-    const struct item_node *leaf = leaf_fetch(leaf_of(items->root, key, rank));
+    const struct item_node *leaf = leaf_fetch(leaf_of(items->root, key, true, rank));
     size_t low = 0, high = leaf->count;
     while (low < high) {
         size_t middle = (low + high) / 2;

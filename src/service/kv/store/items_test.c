@@ -52,7 +52,7 @@ static void agree(const struct model *model, unsigned head)
     for (size_t i = model->count; items_previous(&cursor, &item);)
         assert_int_equal(item_key_number(item.key, head, 4), model->plain[--i].number);
     assert_int_equal(items_bytes(&anew), items_bytes(&model->items));
-    assert_int_equal(items_digest(&anew, hash_key), items_digest(&model->items, hash_key));
+    assert_int_equal(items_digest(&anew, hash_key, 0), items_digest(&model->items, hash_key, 0));
     items_clear(&anew);
 }
 
@@ -143,6 +143,18 @@ static void test_they_do_so_while_their_leaves_go_cold(void **)
     heap_destroy_system(shelf.heap);
 }
 
+/* With the parity of each rank's bits and with its opposite, which a polynomial modulo a power of two confuses. */
+static void test_the_digest_tells_orders_apart(void **)
+{
+    struct item_pool pool = {.heap = heap_create_system(1 << 30)};
+    struct items rows[2] = {{.pool = &pool}, {.pool = &pool}};
+    for (unsigned rank = 0; rank < 2048; rank++)
+        for (int row = 0; row < 2; row++)
+            items_insert(&rows[row], rank, NULL, span_string(__builtin_parity(rank) == row ? "a" : "b"));
+    assert_int_not_equal(items_digest(&rows[0], hash_key, 0), items_digest(&rows[1], hash_key, 0));
+    heap_destroy_system(pool.heap);
+}
+
 /* At the head, at the tail, and on either side of a place in the middle; then thinned out. */
 static void test_memory_follows_the_bytes_however_a_row_grows(void **state)
 {
@@ -169,6 +181,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_rows_and_their_copies_follow_the_model),
         cmocka_unit_test(test_they_do_so_while_their_leaves_go_cold),
+        cmocka_unit_test(test_the_digest_tells_orders_apart),
         cmocka_unit_test(test_memory_follows_the_bytes_however_a_row_grows),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -148,7 +148,7 @@ static void a_long_row_leaves_the_memory_while_it_grows(void **)
 static void the_probe_names_what_a_command_reads(void **)
 {
     static const char *const lines[] = {
-        "GET s", "MGET s absent t", "APPEND s x", "HGETALL short", "HSET short f 2", "HGET h sought", "HMGET h sought 1",
+        "HGET named ~", "GET s", "MGET s absent t", "APPEND s x", "HGETALL short", "HSET short f 2", "HGET h sought", "HMGET h sought 1",
         "HINCRBY h sought 1", "SISMEMBER e sought", "ZSCORE z sought", "LPOP l", "RPOP l", "EVAL return(redis.call("
         "'GET',KEYS[1])) 1 t", "SET s new", "STRLEN t", "EXPIRE short 100", "LLEN l", "DEL t h"};
     repeat(1, "MSET s ~ t ~");
@@ -157,22 +157,25 @@ static void the_probe_names_what_a_command_reads(void **)
     repeat(300, "SADD e ####~ sought");
     repeat(300, "ZADD z # ####~ 1 sought");
     repeat(300, "RPUSH l ~");
+    repeat(10, "HSET named ~# ~~~ ~ ~~~"); /* each field is the first of its leaf, and longer than a stub keeps */
     uint64_t reads = 0;
     for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
         struct command command;
+        char line[LINE_SIZE];
+        draw_line(line, lines[i]);
         tidy();
         shelf.round++;
         shelf.reads = shelf.wishes = shelf.unforeseen_reads = 0;
-        (void)kv_test_run(twin, lines[i]);
+        (void)kv_test_run(twin, line);
         assert_true(command_open(buffer_span(&twin->command), &command));
         kv_service.probe(cold->kv, &command);
         assert_int_equal(shelf.reads, 0);
-        (void)kv_test_run(cold, lines[i]);
+        (void)kv_test_run(cold, line);
         if (shelf.unforeseen_reads > 0 || shelf.wishes != shelf.reads)
             fail_msg("%s reads other values than its probe names", lines[i]);
         reads += shelf.reads;
     }
-    assert_in_range(reads, 13, 16);
+    assert_in_range(reads, 14, 17);
 }
 
 static void the_memory_keeps_what_is_read_often(void **)

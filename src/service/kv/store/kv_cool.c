@@ -6,7 +6,8 @@
  * which a change touches little. Each kind may keep half of the memory if it needs that much.
  *
  * The same pass moves the values whose places are leaving. It misses those that only a checkpoint or the garbage has,
- * which soon go anyway, and those whose keys or ranks move behind it, which the next pass finds. */
+ * which soon go anyway. It also misses those whose keys or ranks move behind it, and these keep their files until the
+ * node asks for another such pass. */
 #include "service/kv/store/kv_store_inside.h"
 
 enum { PIECE_ENTRIES = 256, ENTRIES_A_MOVE = 16, PIECE_BODIES = 1024 }; /* of one call */
@@ -56,9 +57,12 @@ static bool cool_string(struct kv *kv, struct database *database, struct entry *
 
 static bool cool_lodger(struct kv *kv, struct database *database, struct entry *old)
 {
+    enum { COPY_ROOM = 64 << 10 }; /* a copy of a row cannot fail */
     struct entry *entry = kv_store_block(kv, old->key_size, ENTRY_ROOT_SIZE, entry_deadline_ms(old));
-    if (entry == nullptr)
+    if (entry == nullptr || !kv_store_has_room(kv, COPY_ROOM)) {
+        heap_free(kv->heap, entry);
         return false;
+    }
     struct items row = entry_items(kv, old);
     row = items_copy(&row);
     if (!items_cool(&row, 0)) {
