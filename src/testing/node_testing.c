@@ -589,6 +589,7 @@ bool bench_carry(struct bench *bench, uint32_t from, uint32_t to)
     if (bytes.size == 0) return false;
     uint8_t *copy = malloc(bytes.size);
     invariant(copy != NULL, "a test has memory");
+    bench->carried = copy;
     bench->receiver = to;
     size_t size = let_through(bench, bytes, copy);
     node_output_sent(sender->node, to, bytes.size);
@@ -598,6 +599,7 @@ bool bench_carry(struct bench *bench, uint32_t from, uint32_t to)
         machine_turn(receiver);
     }
     free(copy);
+    bench->carried = NULL;
     return true;
 }
 

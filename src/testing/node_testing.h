@@ -139,6 +139,7 @@ struct bench {
     uint64_t lost;
     uint64_t word; /* the test's own */
     size_t piece_bytes; /* how a receiver gets the bytes: so many at a time; 0 is all */
+    void *carried;      /* the bytes that a receiver is getting. A test that jumps out of that frees them */
 };
 
 /* Nodes 1, 2, … that are down, with empty disks. Ends with bench_free(). */

@@ -1,4 +1,6 @@
 /* Cold values at three whole nodes, of which the first keeps no value in memory. */
+#include <stdlib.h>
+
 #include "node/cold/cold_rules.h"
 #include "testing/front_nodes_testing.h"
 
@@ -99,6 +101,7 @@ static void expect_silent_stop(const char *commands)
         pass(100);
         fail_msg("%s has not noticed the damage", commands);
     }
+    free(bench->carried);
     assert_true(node_begins_anew(node_at(1)));
     assert_int_equal(connection_output(client).size, 0);
     stop(1);
