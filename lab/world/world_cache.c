@@ -3,11 +3,14 @@
 
 #include <setjmp.h>
 
+#include "base/heap_system.h"
 #include "base/panic.h"
 #include "lab/world/world_keys.h"
 #include "lab/world/world_state.h"
 
-static void halt(void *context)
+enum { TOOL_CACHE_BYTES = 512 << 10, TOOL_DISK_BYTES = 1 << 30 };
+
+static void halt(void *context, const char *)
 {
     struct process *process = context;
     jmp_buf *landing = process->halt_landing;
@@ -19,12 +22,36 @@ struct node_cache cache_draw(struct process *process)
 {
     struct random dice = world_dice(process->world->options.seed, KEY_CACHE, process->place, 0);
     bool is_bounded = process->place == 0 || random_chance(&dice, 2, 3);
-    struct node_cache cache = {.halt = is_bounded ? halt : nullptr, .context = process};
-    if (process->place > 0) {
+    struct node_cache cache = {.halt = halt, .context = process, .heap_bytes = is_bounded ? 0 : UINT64_MAX};
+    if (process->place > 0 && is_bounded) {
         cache.value_bytes_min = (const uint32_t[]){0, 8, 128}[random_below(&dice, 3)];
         cache.heap_bytes = random_chance(&dice, 1, 2) ? 0 : random_below(&dice, 1 << 20);
     }
     return cache;
+}
+
+static void fail(void *, const char *why)
+{
+    panic_at(__FILE__, __LINE__, why);
+}
+
+struct node_cache cache_of_tool(void)
+{
+    return (struct node_cache){.halt = fail, .heap_bytes = TOOL_CACHE_BYTES};
+}
+
+struct revival_memory cache_for_revival(struct revival_memory memory)
+{
+    static struct world_disk disk;
+    if (disk.heap == nullptr) {
+        struct heap *heap = heap_create_sparse(TOOL_DISK_BYTES);
+        invariant(heap != nullptr, "there is address space for the values of a backup (see ulimit -v)");
+        world_disk_init(&disk, heap, 0, TOOL_DISK_BYTES, nullptr, nullptr);
+        disk.door.submit = disk_submit_at_once;
+    }
+    memory.disk = &disk.door;
+    memory.cache = cache_of_tool();
+    return memory;
 }
 
 bool cache_guard(struct process *process, void (*action)(struct process *process))

@@ -23,6 +23,7 @@ enum {
     LEVEL_SERVED_MIN = 11,
     LEVEL_PEER_SECRET = 12,     /* the password is the cluster's, and a cluster with a login has a secret for peers */
     LEVEL_REVOCATION = 12,      /* what rested on a right ends with it; etcd's login guards its keys at every port */
+    LEVEL_PLACES = 12,          /* checkpoints may have the places of cold values, and members lend each other those */
     LEVEL_FOUNDING = 12,        /* nodes know since when their cluster exists */
     LEVEL_WHOLE_QUEUES = 12,    /* memory bounds the queue of an MQTT session, and not a count */
     LEVEL_CHANNEL_ROUTES = 12,  /* a route from a channel outlasts a change of leader */

@@ -239,9 +239,9 @@ struct node_options {
     /* Values leave the memory while a service uses more than `heap_bytes` (contract/cold.h). The host may change that
      * figure at any time. */
     struct node_cache {
-        /* Ends the process as a crash would, because a command has met a damaged value; node_failure has the reason. It
+        /* Ends the process as a crash would, because a command has met a damaged value. It
          * must not return. NULL: all values stay in memory. */
-        void (*halt)(void *context);
+        void (*halt)(void *context, const char *why);
         void *context;
         uint32_t value_bytes_min;
         uint64_t heap_bytes;
@@ -583,6 +583,7 @@ struct node_counters {
     uint64_t checkpoints, checkpoints_failed, adoptions;
     uint64_t increments, checkpoint_bytes; /* among `checkpoints`; of content in the files of all those */
     uint64_t cold_reads, reclaimings;      /* of values; how often value files were chosen to be emptied */
+    uint64_t cold_mended;                  /* damaged values that another member has sent */
     uint64_t cold_reads_awaited;           /* by the whole node, since they were not fetched ahead */
     int checkpoint_error;                  /* why the last of checkpoints_failed did */
     uint64_t rejected[REJECT_COUNT];

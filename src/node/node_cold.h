@@ -7,6 +7,9 @@
 
 struct node;
 
+/* A service's state that has the places of cold values begins with this u32 (kernel/node_annex.h). */
+enum { ANNEX_MAGIC = 0x46564b4c }; /* "LKVF" */
+
 /* False for all of a node's life, if it keeps all values in memory. */
 bool node_may_have_cold(const struct node *node);
 bool node_has_cold(const struct node *node);

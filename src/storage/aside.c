@@ -22,8 +22,32 @@ int aside_put(struct disk *disk, const char *name)
     return disk->now(disk, &request);
 }
 
+static int open_mark(struct disk *disk, const char *name, bool create, char mark[DISK_NAME_SIZE_MAX])
+{
+    uint32_t handle;
+    (void)snprintf(mark, DISK_NAME_SIZE_MAX, "%s%s", prefix, name);
+    int result = disk->open(disk, mark, create, &handle);
+    if (result == OK)
+        disk->close(disk, handle);
+    return result;
+}
+
+int aside_mark(struct disk *disk, const char *name)
+{
+    return open_mark(disk, name, true, (char[DISK_NAME_SIZE_MAX]){});
+}
+
+bool aside_take_mark(struct disk *disk, const char *name)
+{
+    char mark[DISK_NAME_SIZE_MAX];
+    if (open_mark(disk, name, false, mark) != OK)
+        return false;
+    (void)disk->now(disk, &(struct disk_request){.op = DISK_REMOVE, .name = mark});
+    return true;
+}
+
 static const char *const set_aside[] = {prefix, NULL};
-static const char *const not_identity[] = {"log-", "new-", "checkpoint-", "groups", "inventory", NULL};
+static const char *const not_identity[] = {"log-", "new-", "checkpoint-", "values-", "groups", "inventory", NULL};
 
 /* One of those that begin so, and how many there are. */
 struct visit {

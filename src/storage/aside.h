@@ -10,6 +10,10 @@
 /* Renames it, at once; one of that name that was set aside before is replaced. 0, also when there is no such file, or a
  * negative error. */
 int aside_put(struct disk *disk, const char *name);
+/* For a damaged file that must stay where it is: makes an empty one with the name that it would get. */
+int aside_mark(struct disk *disk, const char *name);
+/* True if there is such a mark, which it removes. */
+bool aside_take_mark(struct disk *disk, const char *name);
 /* How many there are. 0 or a negative error. */
 int aside_count(struct disk *disk, uint32_t *count);
 /* Removes all of them. */

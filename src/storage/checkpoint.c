@@ -13,13 +13,18 @@
  *   head: 0 u32 crc of the rest of the block    4 u16 version    6 u16 origin    8 u64 magic "LKCHECKP"
  *        16 u32 group  20 u32 node  24 u64 cluster  32 u64 index  40 u64 keep_from
  *        48 u64 part size  56 u64 table size  64 u64 size  72 u64 digest  80 4 u64 seal
- *       112 u64 spare index  120 u64 index, 128 u64 size and 136 u64 digest of the base, then zeros
+ *       112 u64 spare index  120 u64 index, 128 u64 size and 136 u64 digest of the base
+ *       144 u64 size of the annex  152 u64 offset and 160 u64 size of its list, then zeros
  *
  * INCREMENTS have a head of version 2, and whole checkpoints one of version 1. An increment's content is its own
  * frames, all of them full, followed by the entire content of its base; size and digest are those of all that. So it is
  * read, sent to a peer and stored there like any other content. What is not to be loaded, the filling of the last frame
  * and the base's part and table, is announced by its length (contract/service.h). Since frames stay frames, the digest
  * follows from the hashes of the base's frames, without reading them.
+ *
+ * ANNEX. A whole checkpoint that has places of cold values has a head of version 3. Its content is its own frames, all
+ * of them full, followed by the frames of the value files that it lists (value_format.h). So a start reads only the
+ * file itself, and a peer or a backup gets the values without knowing of this. The list has the hashes of those frames.
  *
  * ORIGIN. Only the node that writes a file knows whether its content came from a peer: the content is the same bytes
  * then, and may even be the node's own from before its disk was lost. 1: taken here; 2: adopted; 0: not told, as builds
@@ -49,7 +54,7 @@
 
 #define HEAD_MAGIC UINT64_C(0x504b434548434b4c)
 
-enum { VERSION_WHOLE = 1, VERSION_INCREMENT = 2, INDEX_DIGITS = 20, KEPT_YOUNGEST = 2 };
+enum { VERSION_WHOLE = 1, VERSION_INCREMENT = 2, VERSION_ANNEXED = 3, INDEX_DIGITS = 20, KEPT_YOUNGEST = 2 };
 enum { ORIGIN_UNTOLD, ORIGIN_OWN, ORIGIN_ADOPTED };
 
 size_t checkpoint_frame_size(size_t content)
@@ -144,7 +149,7 @@ static enum part_origin origin_decode(uint16_t told)
 void checkpoint_head_encode(const struct checkpoint_head *head, uint8_t out[FILE_HEAD_SIZE])
 {
     memset(out, 0, FILE_HEAD_SIZE);
-    store_u16(out + 4, head->base.index != 0 ? VERSION_INCREMENT : VERSION_WHOLE);
+    store_u16(out + 4, head->base.index != 0 ? VERSION_INCREMENT : head->annex.size != 0 ? VERSION_ANNEXED : VERSION_WHOLE);
     store_u16(out + 6, origin_encode(head->origin));
     store_u64(out + 8, HEAD_MAGIC);
     store_u32(out + 16, head->group);
@@ -162,15 +167,27 @@ void checkpoint_head_encode(const struct checkpoint_head *head, uint8_t out[FILE
     store_u64(out + 120, head->base.index);
     store_u64(out + 128, head->base.size);
     store_u64(out + 136, head->base.digest);
+    store_u64(out + 144, head->annex.size);
+    store_u64(out + 152, head->annex.list_at);
+    store_u64(out + 160, head->annex.list_size);
     store_u32(out, crc32c(0, out + 4, FILE_HEAD_SIZE - 4));
 }
 
 static bool base_is_sane(const struct checkpoint_head *head, uint16_t version)
 {
-    if (version == VERSION_WHOLE)
+    if (version != VERSION_INCREMENT)
         return head->base.index == 0 && head->base.size == 0;
     return head->base.index > 0 && head->base.index < head->index && head->base.size < head->size &&
            checkpoint_own_size(head) % FRAME_CONTENT == 0;
+}
+
+static bool annex_is_sane(const struct checkpoint_head *head, uint16_t version)
+{
+    if (version != VERSION_ANNEXED)
+        return head->annex.size == 0 && head->annex.list_size == 0;
+    uint64_t own = checkpoint_own_size(head);
+    return head->annex.size > 0 && head->annex.size < head->size && head->size % FRAME_CONTENT == 0 &&
+           own % FRAME_CONTENT == 0 && head->annex.list_size <= own && head->annex.list_at <= own - head->annex.list_size;
 }
 
 int checkpoint_head_decode(const uint8_t in[FILE_HEAD_SIZE], struct checkpoint_head *out)
@@ -178,7 +195,7 @@ int checkpoint_head_decode(const uint8_t in[FILE_HEAD_SIZE], struct checkpoint_h
     if (load_u64(in + 8) != HEAD_MAGIC || load_u32(in) != crc32c(0, in + 4, FILE_HEAD_SIZE - 4))
         return ERROR_CORRUPT;
     uint16_t version = load_u16(in + 4);
-    if (version != VERSION_WHOLE && version != VERSION_INCREMENT)
+    if (version < VERSION_WHOLE || version > VERSION_ANNEXED)
         return ERROR_VERSION;
     *out = (struct checkpoint_head){
         .group = load_u32(in + 16),
@@ -193,6 +210,7 @@ int checkpoint_head_decode(const uint8_t in[FILE_HEAD_SIZE], struct checkpoint_h
         .origin = origin_decode(load_u16(in + 6)),
         .spare_index = load_u64(in + 112),
         .base = {load_u64(in + 120), load_u64(in + 128), load_u64(in + 136)},
+        .annex = {load_u64(in + 144), load_u64(in + 152), load_u64(in + 160)},
     };
     uint64_t any = 0;
     for (size_t i = 0; i < 4; i++)
@@ -201,7 +219,7 @@ int checkpoint_head_decode(const uint8_t in[FILE_HEAD_SIZE], struct checkpoint_h
     out->seal.size = out->sealed ? out->size : 0;
     bool sane = out->size <= UINT64_MAX / 4 && out->part_size <= out->size &&
                 out->table_size <= out->size - out->part_size;
-    return sane && base_is_sane(out, version) ? OK : ERROR_CORRUPT;
+    return sane && base_is_sane(out, version) && annex_is_sane(out, version) ? OK : ERROR_CORRUPT;
 }
 
 static uint64_t whole_index(const struct checkpoint_head *head)

@@ -2,8 +2,8 @@
  *
  * A checkpoint of a group is one file. It is written piece by piece to a temporary name, synced, renamed, and read
  * back (verified) before anyone is told that it is durable. A file is *whole*, or an *increment*, whose content goes on
- * with that of a whole one, its *base*. Readers see one run of bytes either way. The two youngest checkpoints are kept,
- * and the two youngest whole ones. */
+ * with that of a whole one, its *base*. The content of a whole one may go on with value files, its *annex*. Readers see
+ * one run of bytes in any case. The two youngest checkpoints are kept, and the two youngest whole ones. */
 #ifndef LOCKSTEP_STORAGE_CHECKPOINT_H
 #define LOCKSTEP_STORAGE_CHECKPOINT_H
 
@@ -34,13 +34,17 @@ struct checkpoint_head {
     struct {
         uint64_t index, size, digest; /* all 0 in a whole one */
     } base;
+    struct {
+        uint64_t size;               /* of the content's end that is in value files; 0: there is no annex */
+        uint64_t list_at, list_size; /* where the content lists those (value_format.h) */
+    } annex;
     uint64_t spare_index; /* the whole one before this one, or before its base; 0: none is known */
 };
 
 /* The bytes of content that are in this very file. */
 static inline uint64_t checkpoint_own_size(const struct checkpoint_head *head)
 {
-    return head->size - head->base.size;
+    return head->size - head->base.size - head->annex.size;
 }
 
 /* Sets spare_index in a head whose index and base.index are known, from the group's checkpoint before it. */
@@ -93,10 +97,17 @@ bool checkpoint_gap_write(const struct checkpoint_base *base, uint64_t size, str
 /* After the gap was added, and right before checkpoint_finish. */
 void checkpoint_add_base(struct checkpoint_writer *writer, const struct checkpoint_base *base);
 
+/* ---- writing one with an annex ---- */
+/* The bytes that must follow so much content, since an annex begins with a frame. */
+size_t checkpoint_filling(uint64_t size);
+/* Right before checkpoint_finish. The list has been added as content at that offset, and then the filling. */
+void checkpoint_add_annex(struct checkpoint_writer *writer, uint64_t list_at, struct span list);
+enum { CHECKPOINT_FRAME_CONTENT = 65520 };
+
 /* ---- reading one ---- */
 /* Finds the youngest valid checkpoint of the group and removes leftovers (temporary files, old ones). 0,
  * ERROR_NOT_FOUND (there is none), ERROR_CORRUPT (files are there but none is valid), ERROR_WRONG_CLUSTER,
- * ERROR_VERSION; `why` then says which file. All of its content is verified. When the youngest is damaged, this is the
+ * ERROR_VERSION; `why` then says which file. All of its content is verified, but for an annex. When the youngest is damaged, this is the
  * one before it, `why` names those that are damaged, and nothing is removed: the caller sees from keep_from whether the
  * log still reaches back so far. */
 int checkpoint_latest(struct heap *heap, struct disk *disk, uint64_t cluster, uint32_t group,
@@ -104,7 +115,7 @@ int checkpoint_latest(struct heap *heap, struct disk *disk, uint64_t cluster, ui
 /* Sets the files of the group with a higher index aside (aside.h): those that checkpoint_latest found damaged.
  * `*youngest` is the highest index among them, if there are any. */
 int checkpoint_set_aside(struct disk *disk, uint32_t group, uint64_t index, uint64_t *youngest);
-/* Removes all files of the group, unfinished ones too; nobody reads or writes one of them. 0 or a negative error. */
+/* Removes all files of the group, unfinished ones and value files too. 0 or a negative error. */
 int checkpoint_remove_all(struct disk *disk, uint32_t group);
 /* Removes the finished files of its group that this checkpoint does not need, to make room. 0 or a negative error. */
 int checkpoint_remove_others(struct disk *disk, const struct checkpoint_head *head);
@@ -113,14 +124,18 @@ int checkpoint_verify(struct heap *heap, struct disk *disk, uint64_t cluster, ui
                       struct checkpoint_head *head);
 /* The groups that have files, ascending, the first `size` of them. 0 or a negative error. */
 int checkpoint_groups(struct disk *disk, uint32_t *out, uint32_t size, uint32_t *count);
-/* Reads `size` bytes of the content of a valid checkpoint at an offset. One whose base is missing, or is another file
- * than it was, is ERROR_CORRUPT. */
+/* Reads `size` bytes of the content of a valid checkpoint at an offset. One whose base or annex is missing, or is
+ * another file than it was, is ERROR_CORRUPT. */
 struct checkpoint_reader;
 int checkpoint_open(struct checkpoint_reader **out, struct heap *heap, struct disk *disk, uint32_t group,
                     uint64_t index, struct checkpoint_head *head);
 /* `*bytes` stays valid until the next call; at most `size` (≤ 1 MiB) bytes, fewer at the end. Verifies the CRC of every
  * block it touches: ERROR_CORRUPT. */
 int checkpoint_read(struct checkpoint_reader *reader, uint64_t offset, size_t size, struct span *bytes);
+/* The number of the value file in which a read has failed, or 0. */
+uint32_t checkpoint_damaged_values(const struct checkpoint_reader *reader);
 void checkpoint_reader_free(struct checkpoint_reader *reader);
+/* Appends the list of its value files, whether those are there or not. Errors as of checkpoint_open. */
+int checkpoint_read_list(struct disk *disk, uint32_t group, uint64_t index, struct buffer *out);
 
 #endif

@@ -3,6 +3,7 @@
 
 #include "base/error.h"
 #include "storage/checkpoint_internal.h"
+#include "storage/value_format.h"
 
 enum { REMOVED_AT_ONCE = 16 };
 
@@ -19,6 +20,34 @@ static int remove_some(struct disk *disk, uint32_t group, bool temporary, uint32
     return result;
 }
 
+struct found_values {
+    uint32_t group, count;
+    struct value_name names[REMOVED_AT_ONCE];
+};
+
+static void note_values(void *context, const char *text)
+{
+    struct found_values *found = context;
+    struct value_name name;
+    if (found->count < REMOVED_AT_ONCE && value_name_parse(text, &name) && name.group == found->group)
+        found->names[found->count++] = name;
+}
+
+static int remove_values(struct disk *disk, uint32_t group)
+{
+    for (;;) {
+        struct found_values found = {.group = group};
+        int result = disk->list(disk, note_values, &found);
+        for (uint32_t i = 0; result == OK && i < found.count; i++) {
+            char name[DISK_NAME_SIZE_MAX];
+            value_name_print(name, found.names[i]);
+            result = disk->now(disk, &(struct disk_request){.op = DISK_REMOVE, .name = name});
+        }
+        if (result != OK || found.count < REMOVED_AT_ONCE)
+            return result;
+    }
+}
+
 int checkpoint_remove_all(struct disk *disk, uint32_t group)
 {
     for (int temporary = 0; temporary < 2; temporary++) {
@@ -29,7 +58,7 @@ int checkpoint_remove_all(struct disk *disk, uint32_t group)
                 return result;
         }
     }
-    return OK;
+    return remove_values(disk, group);
 }
 
 int checkpoint_remove_others(struct disk *disk, const struct checkpoint_head *head)
@@ -52,18 +81,26 @@ struct group_visit {
     uint32_t size, count;
 };
 
-static void group_visit(void *context, const char *name)
+/* UINT64_MAX: it is neither a checkpoint nor a value file. */
+static uint64_t group_of(const char *name)
 {
     static const char prefix[] = "checkpoint-";
-    struct group_visit *visit = context;
+    struct value_name values;
     if (strncmp(name, prefix, sizeof prefix - 1) != 0)
-        return;
+        return value_name_parse(name, &values) ? values.group : UINT64_MAX;
     uint64_t group = 0, index;
     const char *digit = name + sizeof prefix - 1;
     for (; *digit >= '0' && *digit <= '9' && group <= UINT32_MAX; digit++)
         group = group * 10 + (uint64_t)(*digit - '0');
     bool temporary;
-    if (group > UINT32_MAX || !checkpoint_name_parse(name, (uint32_t)group, &index, &temporary))
+    return group <= UINT32_MAX && checkpoint_name_parse(name, (uint32_t)group, &index, &temporary) ? group : UINT64_MAX;
+}
+
+static void group_visit(void *context, const char *name)
+{
+    struct group_visit *visit = context;
+    uint64_t group = group_of(name);
+    if (group == UINT64_MAX)
         return;
     uint32_t place = 0;
     while (place < visit->count && visit->out[place] < group)

@@ -15,6 +15,8 @@ enum {
     KEPT_FILES_MAX = 4,
 };
 
+static_assert((int)FRAME_CONTENT == CHECKPOINT_FRAME_CONTENT);
+
 /* Bytes that `content` bytes take up in whole frames, the last one cut to whole blocks. */
 uint64_t checkpoint_frames_size(uint64_t content);
 /* Offset in the file of a frame. */

@@ -1,8 +1,10 @@
 /* Reading checkpoints: which one is the youngest that is whole, and pieces of it. */
 #include <stdio.h>
 
+#include "base/compare.h"
 #include "base/error.h"
 #include "storage/aside.h"
+#include "storage/checkpoint_annex.h"
 #include "storage/checkpoint_internal.h"
 
 enum { CANDIDATES_MAX = 8 };
@@ -17,6 +19,7 @@ struct checkpoint_reader {
     struct heap *heap;
     struct disk *disk;
     struct file own, base;
+    struct annex annex;
     uint8_t *scratch;
     void *scratch_block;
     size_t scratch_size;
@@ -74,7 +77,52 @@ static int base_open(struct checkpoint_reader *reader)
     return right ? OK : ERROR_CORRUPT;
 }
 
-/* If it fails at the base, `head` is that of the increment all the same. */
+static int list_read(struct checkpoint_reader *reader, struct buffer *out)
+{
+    const struct checkpoint_head *head = &reader->own.head;
+    int result = OK;
+    struct span bytes;
+    for (uint64_t done = 0; result == OK && done < head->annex.list_size; done += bytes.size) {
+        result = checkpoint_read(reader, head->annex.list_at + done,
+                                 (size_t)smaller(head->annex.list_size - done, FRAME_CONTENT), &bytes);
+        if (result == OK && !buffer_append(out, bytes.data, bytes.size))
+            result = ERROR_NO_MEMORY;
+    }
+    return result;
+}
+
+static void reader_close(struct checkpoint_reader *reader)
+{
+    if (reader->own.is_open)
+        reader->disk->close(reader->disk, reader->own.handle);
+    if (reader->base.is_open)
+        reader->disk->close(reader->disk, reader->base.handle);
+    annex_close(&reader->annex, reader->heap, reader->disk);
+    heap_free(reader->heap, reader->scratch_block);
+}
+
+int checkpoint_read_list(struct disk *disk, uint32_t group, uint64_t index, struct buffer *out)
+{
+    struct checkpoint_reader reader = {.heap = out->heap, .disk = disk};
+    int result = file_open(&reader, &reader.own, group, index);
+    if (result == OK)
+        result = list_read(&reader, out);
+    reader_close(&reader);
+    return result;
+}
+
+/* All files are opened now, so that they outlive their removal as the checkpoint's own does. */
+static int values_open(struct checkpoint_reader *reader)
+{
+    struct buffer list = {.heap = reader->heap};
+    int result = list_read(reader, &list);
+    if (result == OK)
+        result = annex_open(&reader->annex, reader->heap, reader->disk, &reader->own.head, buffer_span(&list));
+    buffer_free(&list);
+    return result;
+}
+
+/* If it fails at the base or the annex, `head` is that of the file all the same. */
 int checkpoint_open(struct checkpoint_reader **out, struct heap *heap, struct disk *disk, uint32_t group,
                     uint64_t index, struct checkpoint_head *head)
 {
@@ -88,6 +136,8 @@ int checkpoint_open(struct checkpoint_reader **out, struct heap *heap, struct di
         *head = reader->own.head;
     if (result == OK && head->base.index != 0)
         result = base_open(reader);
+    if (result == OK && head->annex.size != 0)
+        result = values_open(reader);
     if (result == OK)
         *out = reader;
     else
@@ -137,20 +187,24 @@ int checkpoint_read(struct checkpoint_reader *reader, uint64_t offset, size_t si
                                              checkpoint_frame_size(left < FRAME_CONTENT ? left : FRAME_CONTENT));
     if (result == OK && own > 0)
         result = frames_read(reader, &reader->own, first, first + own - 1, 0);
-    if (result == OK && last >= own_frames)
+    if (result == OK && last >= own_frames && head->annex.size == 0)
         result = frames_read(reader, &reader->base, first + own - own_frames, last - own_frames, own);
+    for (size_t i = own; result == OK && first + i <= last && head->annex.size != 0; i++)
+        result = annex_read(&reader->annex, reader->disk, first + i - own_frames, reader->scratch + i * FRAME_SIZE,
+                            reader->scratch + i * FRAME_CONTENT);
     if (result == OK)
         *bytes = span_of(reader->scratch + (offset - first * FRAME_CONTENT), size);
     return result;
 }
 
+uint32_t checkpoint_damaged_values(const struct checkpoint_reader *reader)
+{
+    return reader->annex.damaged;
+}
+
 void checkpoint_reader_free(struct checkpoint_reader *reader)
 {
-    if (reader->own.is_open)
-        reader->disk->close(reader->disk, reader->own.handle);
-    if (reader->base.is_open)
-        reader->disk->close(reader->disk, reader->base.handle);
-    heap_free(reader->heap, reader->scratch_block);
+    reader_close(reader);
     heap_free(reader->heap, reader);
 }
 
@@ -164,15 +218,19 @@ int checkpoint_verify(struct heap *heap, struct disk *disk, uint64_t cluster, ui
     if (head->cluster != cluster)
         result = ERROR_WRONG_CLUSTER;
     uint64_t digest = 0;
-    for (uint64_t offset = 0; result == OK && offset < head->size;) {
+    for (uint64_t offset = 0; result == OK && offset < head->size - head->annex.size;) {
         struct span bytes;
         result = checkpoint_read(reader, offset, FRAME_CONTENT, &bytes);
         if (result == OK)
             digest = checkpoint_digest_add(digest, bytes.data, bytes.size);
         offset += FRAME_CONTENT;
     }
-    if (result == OK && checkpoint_digest_close(digest, head) != head->digest)
+    struct buffer list = {.heap = heap};
+    if (result == OK)
+        result = list_read(reader, &list);
+    if (result == OK && checkpoint_digest_close(annex_digest(digest, buffer_span(&list)), head) != head->digest)
         result = ERROR_CORRUPT;
+    buffer_free(&list);
     checkpoint_reader_free(reader);
     return result;
 }
@@ -227,6 +285,21 @@ static void damage_name(uint32_t group, const uint64_t *indexes, uint32_t count,
                        damaged - 1);
 }
 
+/* False: the checkpoint lacks no value file. */
+static bool name_lost_values(struct heap *heap, struct disk *disk, uint32_t group, uint64_t index, char *why,
+                             size_t why_size)
+{
+    struct checkpoint_reader reader = {.heap = heap, .disk = disk};
+    char name[DISK_NAME_SIZE_MAX];
+    checkpoint_name(name, group, index, false);
+    bool is_lost = file_open(&reader, &reader.own, group, index) == OK && reader.own.head.annex.size != 0 &&
+                   values_open(&reader) == ERROR_CORRUPT && reader.annex.missing[0] != '\0';
+    if (is_lost)
+        (void)snprintf(why, why_size, "%s is missing or too short, and %s needs it", reader.annex.missing, name);
+    reader_close(&reader);
+    return is_lost;
+}
+
 int checkpoint_latest(struct heap *heap, struct disk *disk, uint64_t cluster, uint32_t group,
                       struct checkpoint_head *head, char *why, size_t why_size)
 {
@@ -251,7 +324,8 @@ int checkpoint_latest(struct heap *heap, struct disk *disk, uint64_t cluster, ui
             break;
     }
     if (damaged > 0 && (result == OK || damaged == count)) {
-        damage_name(group, indexes, count, damaged, base_index, why, why_size);
+        if (!name_lost_values(heap, disk, group, indexes[0], why, why_size))
+            damage_name(group, indexes, count, damaged, base_index, why, why_size);
         return result == OK ? OK : ERROR_CORRUPT;
     }
     if (result == OK)

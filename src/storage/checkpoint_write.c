@@ -7,7 +7,9 @@
 #include "base/error.h"
 #include "base/hash.h"
 #include "base/panic.h"
+#include "storage/checkpoint_annex.h"
 #include "storage/checkpoint_internal.h"
+#include "storage/value_format.h"
 
 enum { SLOT_COUNT = 2, HASH_SIZE = 8, GAP_HEAD_SIZE = 8 };
 
@@ -177,7 +179,7 @@ int checkpoint_add(struct checkpoint_writer *writer, struct span bytes)
     return OK;
 }
 
-/* ---- increments ---- */
+/* ---- increments and annexes ---- */
 
 bool checkpoint_take_base(struct checkpoint_writer *writer, struct checkpoint_base *out)
 {
@@ -196,9 +198,14 @@ void checkpoint_base_free(struct checkpoint_base *base)
     *base = (struct checkpoint_base){0};
 }
 
+size_t checkpoint_filling(uint64_t size)
+{
+    return (size_t)((FRAME_CONTENT - size % FRAME_CONTENT) % FRAME_CONTENT);
+}
+
 bool checkpoint_gap_write(const struct checkpoint_base *base, uint64_t size, struct buffer *out)
 {
-    size_t filling = (size_t)((FRAME_CONTENT - (size + GAP_HEAD_SIZE) % FRAME_CONTENT) % FRAME_CONTENT);
+    size_t filling = checkpoint_filling(size + GAP_HEAD_SIZE);
     uint8_t *at = buffer_grow(out, GAP_HEAD_SIZE + filling);
     if (at == NULL)
         return false;
@@ -216,6 +223,16 @@ void checkpoint_add_base(struct checkpoint_writer *writer, const struct checkpoi
     writer->head.base.digest = base->head.digest;
     for (size_t at = 0; at < base->hashes.size; at += HASH_SIZE)
         writer->digest = hash_mix(writer->digest, load_u64(base->hashes.data + at));
+}
+
+void checkpoint_add_annex(struct checkpoint_writer *writer, uint64_t list_at, struct span list)
+{
+    invariant(writer->content % FRAME_CONTENT == 0 && !writer->head.sealed && writer->head.base.index == 0,
+              "a checkpoint with an annex has full frames, and neither a seal nor a base");
+    writer->head.annex.size = value_list_frames(list) * FRAME_CONTENT;
+    writer->head.annex.list_at = list_at;
+    writer->head.annex.list_size = list.size;
+    writer->digest = annex_digest(writer->digest, list);
 }
 
 /* ---- finishing ---- */
@@ -404,7 +421,7 @@ int checkpoint_finish(struct checkpoint_writer *writer, const struct checkpoint_
     writer->head.table_size = head->table_size;
     writer->head.digest = head->digest;
     writer->head.seal = head->seal;
-    writer->head.size = writer->content + writer->head.base.size;
+    writer->head.size = writer->content + writer->head.base.size + writer->head.annex.size;
     bool sizes_right = (head->size == 0 || head->size == writer->content) && head->part_size <= writer->content &&
                        head->table_size <= writer->content - head->part_size;
     if (!sizes_right && writer->error == OK)

@@ -95,6 +95,8 @@ int wal_spare_discard(struct wal *wal, uint32_t number);
 
 /* ---- file_check_checkpoint.c ---- */
 
+/* Of the first so many bytes of the value file with that name. */
+void file_check_values(struct file_check *out, const char *name, uint64_t size);
 void file_check_checkpoint(struct file_check *out, uint64_t cluster, uint32_t group, uint64_t index);
 void checkpoint_file_name(char out[DISK_NAME_SIZE_MAX], uint32_t group, uint64_t index);
 /* False unless that is the name of a finished checkpoint's file. */

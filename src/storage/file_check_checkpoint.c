@@ -1,9 +1,10 @@
-/* Checking one file of a checkpoint (file_check.h): its head, and then its frames. */
+/* Checking one file of a checkpoint (file_check.h): its head, and then its frames; or a value file. */
 #include <string.h>
 
 #include "base/error.h"
 #include "storage/checkpoint_internal.h"
 #include "storage/file_check.h"
+#include "storage/value_format.h"
 
 _Static_assert(FILE_CHECK_PIECE_BYTES % FRAME_SIZE == 0, "a piece consists of whole frames");
 
@@ -44,6 +45,20 @@ void file_check_checkpoint(struct file_check *out, uint64_t cluster, uint32_t gr
 {
     *out = (struct file_check){
         .size = FILE_HEAD_SIZE, .take = take_head, .checkpoint = {.group = group, .index = index, .cluster = cluster}};
+}
+
+static int take_blocks(struct file_check *check, const uint8_t *piece)
+{
+    if (!value_blocks_are_whole(check->seed, check->offset, piece, check->size))
+        return ERROR_CORRUPT;
+    ask_for_next_piece(check);
+    return OK;
+}
+
+void file_check_values(struct file_check *out, const char *name, uint64_t size)
+{
+    *out = (struct file_check){.take = take_blocks, .end = size, .seed = value_seed(name)};
+    ask_for_next_piece(out);
 }
 
 void checkpoint_file_name(char out[DISK_NAME_SIZE_MAX], uint32_t group, uint64_t index)

@@ -1,54 +1,23 @@
-/* Value files (value_files.h). */
-#include "storage/value_files.h"
+/* Putting, reading and releasing values (value_files.h). */
+#include "storage/value_files_internal.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/array.h"
 #include "base/compare.h"
-#include "base/crc32c.h"
 #include "base/error.h"
 #include "base/panic.h"
 #include "base/sorted.h"
-#include "storage/disk_memory.h"
+#include "storage/checkpoint_internal.h"
 
 enum {
-    BLOCK_CONTENT = DISK_ALIGNMENT - 4,
     BATCH_BYTES_MAX = 1 << 20, /* but for a larger value */
     BATCHES_A_FILE_MIN = 4,
+    FILES_WANTED = 64, /* each takes a descriptor, so files get larger as the data does */
+    FILE_BYTES_MAX = 1 << 30,
     SCRATCH_BYTES = 64 << 10,
     SPARED_FILES = 4, /* of room on the disk, which is left to the log */
 };
-#define NAME_BEGINNING "values-"
-
-struct value_file {
-    uint32_t number, handle, seed;
-    uint64_t size, live_bytes; /* both with what is still in batches */
-    bool is_leaving;
-};
-
-struct batch {
-    void *block; /* NULL: there is no batch */
-    uint8_t *bytes;
-    size_t size, capacity;
-    uint64_t place; /* of its first byte */
-};
-
-struct value_files {
-    struct value_home *home;
-    uint32_t group, owner;
-    struct value_file *list; /* by number; only the last one grows */
-    uint32_t capacity;
-    struct batch filling, writing;
-    struct value_figures figures;
-    uint64_t leaving_dead_bytes; /* that go with the files which are leaving */
-};
-
-static uint32_t number_of(uint64_t place)
-{
-    return (uint32_t)(place >> 32);
-}
 
 static uint32_t offset_of(uint64_t place)
 {
@@ -60,121 +29,132 @@ static size_t in_blocks(size_t size)
     return (size + DISK_ALIGNMENT - 1) / DISK_ALIGNMENT * DISK_ALIGNMENT;
 }
 
-/* An empty value takes a byte, so that it has a place of its own and keeps its file. */
-static size_t taken_by(size_t value_size)
-{
-    return (size_t)larger(value_size, 1);
-}
-
 /* Of the blocks that hold `size` bytes of content. */
 static size_t blocks_size(size_t size)
 {
-    return (size + BLOCK_CONTENT - 1) / BLOCK_CONTENT * DISK_ALIGNMENT;
+    return (size + VALUE_BLOCK_CONTENT - 1) / VALUE_BLOCK_CONTENT * DISK_ALIGNMENT;
 }
 
-static uint32_t seed_of(const char *name)
+uint64_t value_blocks_end(uint64_t place, size_t size)
 {
-    return crc32c(0, name, strlen(name));
-}
-
-static uint32_t checksum_of(uint32_t seed, uint64_t offset, const uint8_t *block)
-{
-    return crc32c(seed ^ (uint32_t)offset, block, BLOCK_CONTENT);
-}
-
-static bool is_whole(uint32_t seed, uint64_t offset, const uint8_t *block)
-{
-    return load_u32(block + BLOCK_CONTENT) == checksum_of(seed, offset, block);
-}
-
-bool value_block_is_whole(const char *name, uint64_t offset, const uint8_t *block)
-{
-    return is_whole(seed_of(name), offset, block);
+    size_t skipped = offset_of(place) % DISK_ALIGNMENT;
+    return (uint64_t)offset_of(place) - skipped + blocks_size(skipped + value_bytes_taken(size));
 }
 
 /* ---- files ---- */
 
-static struct value_file *file_of(const struct value_files *files, uint64_t place)
+static uint32_t rank_from(const struct value_files *files, uint32_t number)
 {
     uint32_t low = 0;
-    sorted_search(low, files->figures.files, files->list[middle].number < number_of(place));
-    invariant(low < files->figures.files && files->list[low].number == number_of(place),
-              "VALUES a file stays while it has a place");
-    return &files->list[low];
+    sorted_search(low, files->figures.files, files->list[middle].number < number);
+    return low;
 }
 
-static void name_file(const struct value_files *files, uint32_t number, char out[DISK_NAME_SIZE_MAX])
+struct value_file *value_file_find(const struct value_files *files, uint32_t number)
 {
-    (void)snprintf(out, DISK_NAME_SIZE_MAX, NAME_BEGINNING "%" PRIu32 "-%" PRIx64 "-%" PRIu32 ".tmp", files->group,
-                   files->home->start, number);
+    uint32_t rank = rank_from(files, number);
+    return rank < files->figures.files && files->list[rank].number == number ? &files->list[rank] : nullptr;
 }
 
-/* NULL: it cannot be made now. */
-static struct value_file *add_file(struct value_files *files)
+static struct value_file *file_of(const struct value_files *files, uint64_t place)
+{
+    struct value_file *file = value_file_find(files, value_place_number(place));
+    invariant(file != nullptr, "VALUES a file stays while it has a place");
+    return file;
+}
+
+static struct value_name name_of(const struct value_files *files, const struct value_file *file)
+{
+    return (struct value_name){files->group, file->number, file->start};
+}
+
+static void note_number(void *context, const char *text)
+{
+    struct value_home *home = context;
+    struct value_name name;
+    if (value_name_parse(text, &name) && name.number > home->last_number)
+        home->last_number = name.number;
+}
+
+struct value_file *value_file_enter(struct value_files *files, uint32_t number)
 {
     struct value_home *home = files->home;
-    struct value_file file = {.number = home->last_number + 1};
-    char name[DISK_NAME_SIZE_MAX];
-    name_file(files, file.number, name);
-    file.seed = seed_of(name);
-    if (file.number == 0 || !array_reserve(home->heap, &files->list, &files->capacity, files->figures.files + 1) ||
-        home->disk->open(home->disk, name, true, &file.handle) != OK)
+    if (home->scratch == nullptr)
+        home->scratch = disk_memory(home->heap, SCRATCH_BYTES, &home->scratch_block);
+    if (number == 0 && home->disk->list(home->disk, note_number, home) == OK)
+        number = home->last_number + 1;
+    if (number == 0 || home->scratch == nullptr ||
+        !array_reserve(home->heap, &files->list, &files->capacity, files->figures.files + 1))
         return nullptr;
-    home->last_number++;
-    files->list[files->figures.files] = file;
-    return &files->list[files->figures.files++];
+    home->last_number = (uint32_t)larger(home->last_number, number);
+    home->file_count++;
+    const struct value_file file = {.number = number, .start = home->start, .hashes.heap = home->heap};
+    sorted_insert(files->list, files->figures.files++, file, listed.number > added.number);
+    return value_file_find(files, number);
 }
 
-static void close_file(struct value_files *files, const struct value_file *file, bool removes)
+int value_file_open(struct value_files *files, struct value_file *file, bool creates)
+{
+    char name[DISK_NAME_SIZE_MAX];
+    value_name_print(name, name_of(files, file));
+    file->seed = value_seed(name);
+    int result = files->home->disk->open(files->home->disk, name, creates, &file->handle);
+    file->is_open = result == OK;
+    return result;
+}
+
+static void close_file(struct value_files *files, struct value_file *file, bool removes)
 {
     struct disk *disk = files->home->disk;
     char name[DISK_NAME_SIZE_MAX];
-    name_file(files, file->number, name);
+    files->home->file_count--;
+    buffer_free(&file->hashes);
+    if (!file->is_open)
+        return;
+    value_name_print(name, name_of(files, file));
     disk->close(disk, file->handle);
     const struct disk_request request = {.op = DISK_REMOVE, .name = name, .token = disk_token(DISK_TOKEN_VALUES, 0)};
-    if (removes)
-        (void)disk->submit(disk, &request);
+    if (removes && !file->is_listed)
+        (void)(files->home->waits ? disk->now : disk->submit)(disk, &request);
 }
 
 static bool is_for(const struct batch *batch, uint32_t number)
 {
-    return batch->block != nullptr && number_of(batch->place) == number;
+    return batch->block != nullptr && value_place_number(batch->place) == number;
 }
 
-static void remove_if_dead(struct value_files *files, struct value_file *file)
+bool value_file_leave_if_dead(struct value_files *files, struct value_file *file)
 {
-    if (file->live_bytes > 0 || is_for(&files->filling, file->number) || is_for(&files->writing, file->number))
-        return;
+    if (file->live_bytes > 0 || file->needed_bytes > 0 || is_for(&files->filling, file->number) ||
+        is_for(&files->writing, file->number))
+        return false;
     close_file(files, file, true);
     files->figures.bytes -= file->size;
+    files->figures.retired_bytes += file->is_listed ? file->size : 0;
+    files->figures.leaving_files -= file->is_leaving;
     files->leaving_dead_bytes -= file->is_leaving ? file->size : 0;
     memmove(file, file + 1, (size_t)(files->list + --files->figures.files - file) * sizeof *file);
+    return true;
 }
 
-struct leftover {
-    char name[DISK_NAME_SIZE_MAX];
-};
-
-static void note_leftover(void *context, const char *name)
+void value_file_grow(struct value_files *files, struct value_file *file, uint64_t size)
 {
-    struct leftover *found = context;
-    if (strncmp(name, NAME_BEGINNING, strlen(NAME_BEGINNING)) == 0)
-        (void)snprintf(found->name, sizeof found->name, "%s", name);
+    file->size += size;
+    files->figures.bytes += size;
+    files->leaving_dead_bytes += file->is_leaving ? size : 0;
 }
 
-void value_home_sweep(struct value_home *home)
+void value_file_count_place(struct value_files *files, struct value_file *file, size_t size)
 {
-    for (struct leftover found = {};; found.name[0] = '\0')
-        if (home->disk->list(home->disk, note_leftover, &found) != OK || found.name[0] == '\0' ||
-            home->disk->now(home->disk, &(struct disk_request){.op = DISK_REMOVE, .name = found.name}) != OK)
-            return;
+    file->live_bytes += value_bytes_taken(size);
+    files->figures.live_bytes += value_bytes_taken(size);
+    files->figures.places++;
+    files->leaving_dead_bytes -= file->is_leaving ? value_bytes_taken(size) : 0;
 }
 
 struct value_files *value_files_create(struct value_home *home, uint32_t group)
 {
-    if (home->scratch == nullptr)
-        home->scratch = disk_memory(home->heap, SCRATCH_BYTES, &home->scratch_block);
-    struct value_files *files = home->scratch != nullptr ? heap_alloc(home->heap, sizeof *files) : nullptr;
+    struct value_files *files = heap_alloc(home->heap, sizeof *files);
     if (files != nullptr)
         *files = (struct value_files){.home = home, .group = group, .owner = ++home->last_owner};
     return files;
@@ -187,34 +167,57 @@ void value_files_destroy(struct value_files *files, bool removes)
         close_file(files, &files->list[i], removes);
     heap_free(heap, files->filling.block);
     heap_free(heap, files->writing.block);
+    heap_free(heap, files->frame);
+    heap_free(heap, files->arrivals);
     heap_free(heap, files->list);
     heap_free(heap, files);
 }
 
 struct value_figures value_files_figures(const struct value_files *files)
 {
-    return files->figures;
+    struct value_figures figures = files->figures;
+    figures.is_filling = files->filling.block != nullptr;
+    return figures;
+}
+
+bool value_files_from(const struct value_files *files, uint32_t number, struct value_file_status *out)
+{
+    uint32_t rank = rank_from(files, number);
+    if (rank == files->figures.files)
+        return false;
+    const struct value_file *file = &files->list[rank];
+    *out = (struct value_file_status){name_of(files, file), file->written_bytes, file->is_condemned, file->is_listed};
+    return true;
 }
 
 /* ---- writing ---- */
 
-/* A failed write may have lost earlier bytes of its file too. Their checksums would show that. */
 static void end_write(struct value_files *files, int status)
 {
     files->figures.is_writing = false;
-    files->figures.has_failed = status != OK;
+    files->figures.failure = status;
     if (status != OK)
         return;
-    uint64_t place = files->writing.place;
+    struct value_file *file = file_of(files, files->writing.place);
+    file->written_bytes += files->writing.size;
     heap_free(files->home->heap, files->writing.block);
     files->writing = (struct batch){};
-    remove_if_dead(files, file_of(files, place));
+    (void)value_file_leave_if_dead(files, file);
 }
 
-static void grow_file(struct value_files *files, struct value_file *file, size_t size)
+/* The last frame is hashed again with each batch that adds to it. */
+static void hash_frames(struct value_files *files, struct value_file *file, const struct batch *batch)
 {
-    file->size += size;
-    files->figures.bytes += size;
+    for (size_t at = 0; at < batch->size; at += DISK_ALIGNMENT) {
+        size_t offset = offset_of(batch->place) + at, block = offset % VALUE_FRAME_BYTES / DISK_ALIGNMENT;
+        if (block == 0)
+            memset(files->frame, 0, FRAME_CONTENT);
+        memcpy(files->frame + block * VALUE_BLOCK_CONTENT, batch->bytes + at, VALUE_BLOCK_CONTENT);
+        if ((offset + DISK_ALIGNMENT) % VALUE_FRAME_BYTES != 0 && at + DISK_ALIGNMENT < batch->size)
+            continue;
+        file->hashes.size = offset / VALUE_FRAME_BYTES * sizeof(uint64_t);
+        store_u64(buffer_grow(&file->hashes, sizeof(uint64_t)), checkpoint_frame_hash(files->frame, FRAME_CONTENT));
+    }
 }
 
 /* The disk reads whole blocks, so the batch is filled up with zeros. */
@@ -225,10 +228,9 @@ static void close_batch(struct value_files *files)
     memset(batch->bytes + batch->size, 0, padding);
     batch->size += padding;
     struct value_file *file = file_of(files, batch->place);
-    grow_file(files, file, padding);
-    for (size_t at = 0; at < batch->size; at += DISK_ALIGNMENT)
-        store_u32(batch->bytes + at + BLOCK_CONTENT,
-                  checksum_of(file->seed, offset_of(batch->place) + at, batch->bytes + at));
+    value_file_grow(files, file, padding);
+    value_blocks_seal(file->seed, offset_of(batch->place), batch->bytes, batch->size);
+    hash_frames(files, file, batch);
     files->writing = *batch;
     *batch = (struct batch){};
 }
@@ -240,15 +242,19 @@ void value_files_flush(struct value_files *files)
     if (files->writing.block == nullptr || files->figures.is_writing)
         return;
     struct disk *disk = files->home->disk;
-    const struct disk_request request = {.op = DISK_WRITE,
+    const struct disk_request request = {.op = DISK_WRITE_DURABLE,
                                          .handle = file_of(files, files->writing.place)->handle,
                                          .offset = offset_of(files->writing.place),
                                          .data = files->writing.bytes,
                                          .size = files->writing.size,
                                          .token = disk_token(DISK_TOKEN_VALUES, files->owner)};
+    if (files->home->waits) {
+        end_write(files, disk->now(disk, &request));
+        return;
+    }
     int result = disk->submit(disk, &request);
     files->figures.is_writing = true;
-    files->figures.has_failed = false;
+    files->figures.failure = OK;
     if (result != DISK_PENDING)
         end_write(files, result == DISK_DONE ? OK : result);
 }
@@ -262,6 +268,26 @@ bool value_files_complete(struct value_files *files, uint64_t token, int status)
     return true;
 }
 
+static uint64_t file_bytes_of(const struct value_files *files)
+{
+    return larger(files->home->file_bytes, smaller(files->figures.live_bytes / FILES_WANTED, FILE_BYTES_MAX));
+}
+
+/* NULL: none can be made now. */
+static struct value_file *growing_file(struct value_files *files)
+{
+    struct value_file *file = value_file_find(files, files->growing);
+    if (file != nullptr && file->size < file_bytes_of(files) && !file->is_leaving)
+        return file;
+    if (files->frame == nullptr)
+        files->frame = heap_alloc(files->home->heap, FRAME_CONTENT);
+    file = files->frame != nullptr ? value_file_enter(files, 0) : nullptr;
+    if (file == nullptr || (value_file_open(files, file, true) != OK && value_file_leave_if_dead(files, file)))
+        return nullptr;
+    files->growing = file->number;
+    return file;
+}
+
 static bool begin_batch(struct value_files *files, size_t size)
 {
     struct value_home *home = files->home;
@@ -270,11 +296,11 @@ static bool begin_batch(struct value_files *files, size_t size)
     if (home->disk->room(home->disk) < SPARED_FILES * home->file_bytes + batch.capacity)
         return false;
     batch.bytes = disk_memory(home->heap, batch.capacity, &batch.block);
-    struct value_file *file = files->figures.files > 0 ? &files->list[files->figures.files - 1] : nullptr;
-    if (batch.bytes != nullptr && (file == nullptr || file->size >= home->file_bytes || file->is_leaving))
-        file = add_file(files);
-    if (batch.bytes == nullptr || file == nullptr) {
+    struct value_file *file = batch.bytes != nullptr ? growing_file(files) : nullptr;
+    if (file == nullptr || !buffer_reserve(&file->hashes, (value_frames_of(batch.capacity) + 1) * sizeof(uint64_t))) {
         heap_free(home->heap, batch.block);
+        if (file != nullptr)
+            (void)value_file_leave_if_dead(files, file);
         return false;
     }
     invariant(file->size + batch.capacity <= UINT32_MAX, "VALUES an offset has 32 bits");
@@ -286,7 +312,7 @@ static bool begin_batch(struct value_files *files, size_t size)
 uint64_t value_files_put(struct value_files *files, struct span value)
 {
     struct batch *batch = &files->filling;
-    size_t size = taken_by(value.size), used = batch->size % DISK_ALIGNMENT;
+    size_t size = value_bytes_taken(value.size), used = batch->size % DISK_ALIGNMENT;
     if (batch->block != nullptr && batch->size - used + blocks_size(used + size) > batch->capacity) {
         if (files->writing.block != nullptr)
             return 0;
@@ -296,39 +322,20 @@ uint64_t value_files_put(struct value_files *files, struct span value)
         return 0;
     uint64_t place = batch->place + batch->size;
     for (struct span rest = value.size > 0 ? value : span_of("", 1); rest.size > 0;) {
-        size_t count = (size_t)smaller(rest.size, BLOCK_CONTENT - batch->size % DISK_ALIGNMENT);
+        size_t count = (size_t)smaller(rest.size, VALUE_BLOCK_CONTENT - batch->size % DISK_ALIGNMENT);
         memcpy(batch->bytes + batch->size, rest.data, count);
         rest = span_of(rest.data + count, rest.size - count);
         batch->size += count;
-        if (batch->size % DISK_ALIGNMENT == BLOCK_CONTENT)
+        if (batch->size % DISK_ALIGNMENT == VALUE_BLOCK_CONTENT)
             batch->size = in_blocks(batch->size);
     }
     struct value_file *file = file_of(files, place);
-    grow_file(files, file, (size_t)(batch->place + batch->size - place));
-    file->live_bytes += size;
-    files->figures.live_bytes += size;
-    files->figures.places++;
+    value_file_grow(files, file, batch->place + batch->size - place);
+    value_file_count_place(files, file, size);
     return place;
 }
 
 /* ---- reading ---- */
-
-static bool are_whole(uint32_t seed, uint64_t offset, const uint8_t *blocks, size_t size)
-{
-    for (size_t at = 0; at < size; at += DISK_ALIGNMENT)
-        if (!is_whole(seed, offset + at, blocks + at))
-            return false;
-    return true;
-}
-
-/* Copies `size` bytes of content, which begin so far into the first block. */
-static void copy_content(const uint8_t *blocks, size_t skipped, uint8_t *out, size_t size)
-{
-    for (size_t count; size > 0; blocks += DISK_ALIGNMENT, skipped = 0, out += count, size -= count) {
-        count = (size_t)smaller(size, BLOCK_CONTENT - skipped);
-        memcpy(out, blocks + skipped, count);
-    }
-}
 
 /* The block in which a place lies, if it is still in a batch. A value lies in one batch. */
 static const uint8_t *block_in_memory(const struct value_files *files, uint64_t place)
@@ -343,19 +350,20 @@ int value_files_read(struct value_files *files, uint64_t place, uint8_t *out, si
     struct value_home *home = files->home;
     const struct value_file *file = file_of(files, place);
     size_t skipped = offset_of(place) % DISK_ALIGNMENT;
+    invariant(file->is_open, "VALUES a claimed place is not read before its file is there");
     if (block_in_memory(files, place) != nullptr) {
-        copy_content(block_in_memory(files, place), skipped, out, size);
+        value_blocks_copy(block_in_memory(files, place), skipped, out, size);
         return OK;
     }
     for (uint64_t offset = offset_of(place) - skipped; size > 0; skipped = 0) {
         size_t piece = (size_t)smaller(blocks_size(skipped + size), SCRATCH_BYTES);
-        size_t count = (size_t)smaller(size, piece / DISK_ALIGNMENT * BLOCK_CONTENT - skipped);
+        size_t count = (size_t)smaller(size, piece / DISK_ALIGNMENT * VALUE_BLOCK_CONTENT - skipped);
         int result = home->disk->read(home->disk, file->handle, offset, home->scratch, piece);
         if (result != OK && result != ERROR_INVALID) /* with that one, the file has lost its end */
             return result;
-        if (result != OK || !are_whole(file->seed, offset, home->scratch, piece))
+        if (result != OK || !value_blocks_are_whole(file->seed, offset, home->scratch, piece))
             return ERROR_CORRUPT;
-        copy_content(home->scratch, skipped, out, count);
+        value_blocks_copy(home->scratch, skipped, out, count);
         out += count;
         size -= count;
         offset += piece;
@@ -391,9 +399,10 @@ int value_files_fetch(struct value_files *files, uint64_t place, size_t size, ui
 bool value_fetch_copy(const struct value_fetch *fetch, uint8_t *out)
 {
     size_t skipped = offset_of(fetch->place) % DISK_ALIGNMENT;
-    if (!are_whole(fetch->seed, offset_of(fetch->place) - skipped, fetch->bytes, blocks_size(skipped + fetch->size)))
+    if (!value_blocks_are_whole(fetch->seed, offset_of(fetch->place) - skipped, fetch->bytes,
+                                blocks_size(skipped + fetch->size)))
         return false;
-    copy_content(fetch->bytes, skipped, out, fetch->size);
+    value_blocks_copy(fetch->bytes, skipped, out, fetch->size);
     return true;
 }
 
@@ -402,27 +411,36 @@ bool value_fetch_copy(const struct value_fetch *fetch, uint8_t *out)
 void value_files_release(struct value_files *files, uint64_t place, size_t size)
 {
     struct value_file *file = file_of(files, place);
-    size = taken_by(size);
+    size = value_bytes_taken(size);
     invariant(file->live_bytes >= size, "VALUES a place is released once");
     file->live_bytes -= size;
     files->figures.live_bytes -= size;
     files->figures.places--;
     files->leaving_dead_bytes += file->is_leaving ? size : 0;
-    remove_if_dead(files, file);
+    (void)value_file_leave_if_dead(files, file);
 }
 
-/* Whole batches are more than half full, so the files that take the values do not leave at once in their turn. */
+/* Keys that have shared a value get a place each when they are loaded, so more may be live than the file has. The sum
+ * is right modulo 2^64. */
+static void let_leave(struct value_files *files, struct value_file *file)
+{
+    files->leaving_dead_bytes += file->is_leaving ? 0 : file->size - file->live_bytes;
+    files->figures.leaving_files += !file->is_leaving;
+    file->is_leaving = true;
+}
+
+/* Whole batches are fuller than five eighths, so the files that take the values do not leave at once in their turn. */
 bool value_files_choose_leaving(struct value_files *files)
 {
     const struct value_figures *figures = &files->figures;
     bool has_chosen = false;
-    if (figures->bytes - files->leaving_dead_bytes <= 2 * figures->live_bytes + files->home->file_bytes)
+    if (figures->bytes - files->leaving_dead_bytes <= figures->live_bytes / 5 * 8 + file_bytes_of(files))
         return false;
     for (struct value_file *file = files->list; file < files->list + figures->files; file++) {
-        if (file->is_leaving || 2 * file->live_bytes >= file->size || is_for(&files->filling, file->number))
+        if (file->is_leaving || 8 * file->live_bytes >= 5 * file->size || is_for(&files->filling, file->number))
             continue;
-        file->is_leaving = has_chosen = true;
-        files->leaving_dead_bytes += file->size - file->live_bytes;
+        let_leave(files, file);
+        has_chosen = true;
     }
     return has_chosen;
 }
@@ -430,4 +448,15 @@ bool value_files_choose_leaving(struct value_files *files)
 bool value_files_is_leaving(const struct value_files *files, uint64_t place)
 {
     return file_of(files, place)->is_leaving;
+}
+
+bool value_files_condemn(struct value_files *files, uint32_t number)
+{
+    struct value_file *file = value_file_find(files, number);
+    if (file == nullptr)
+        return false;
+    let_leave(files, file);
+    files->figures.condemnations += !file->is_condemned;
+    file->is_condemned = true;
+    return true;
 }

@@ -1,32 +1,28 @@
-/* The *value files* of one member, which hold its cold values (contract/cold.h).
+/* The *value files* of one member, which hold its cold values (contract/cold.h). value_format.h has their format.
  *
- * Values are appended first to a *batch* in memory, which is then written in one piece. One batch is being
- * filled while another is with the disk. A *place* is the number of a file and an offset in it.
+ * Values are appended first to a *batch* in memory, which is then written durably in one piece. One batch is being
+ * filled while another is with the disk. A *place* is the number of a file and an offset in it. A start never appends
+ * to an old file.
  *
- *   name  = "values-<group>-<start>-<number>.tmp"
- *   block = 4,092 bytes of values, u32 checksum of them, of the file's name and of the block's offset
- *
- * Each block can be judged by itself, which is what a mirror needs.
- *
- * A file counts the bytes of its places that have not been released, and is removed when none are left. If more than
- * half of all space is dead, the emptiest files are marked as *leaving*, so that their values are put elsewhere.
- *
- * The files are never synced, and a start removes them: the checkpoints and the log have every value too. */
+ * A file counts the bytes of its places that have not been released. When none are left it is removed, unless a
+ * checkpoint may list it: then it is *retired*, and a sweep removes it later (value_keep.h). If much of all space is
+ * dead, the emptiest files are marked as *leaving*, so that their values are put elsewhere. */
 #ifndef LOCKSTEP_STORAGE_VALUE_FILES_H
 #define LOCKSTEP_STORAGE_VALUE_FILES_H
 
-#include "base/bytes.h"
 #include "base/heap.h"
-#include "storage/disk.h"
+#include "storage/value_format.h"
 
-/* What the members of one node share. The caller sets the first four, and zeros the rest. */
+/* What the members of one node share. The caller sets the first five, and zeros the rest. */
 struct value_home {
     struct disk *disk;
     struct heap *heap;
-    uint64_t file_bytes; /* from this size on, a file takes no further batch; at least 64 KiB */
-    uint64_t start;      /* differs at each start, so that no stale block passes for a new one */
+    uint64_t file_bytes; /* from this size on, a file takes no further batch; at least 64 KiB. It grows with the data */
+    uint64_t start;      /* as in struct value_name */
+    bool waits;          /* batches are written at once, because no completion would be heard of in time */
     uint32_t last_number, last_owner;
-    uint8_t *scratch; /* for reads */
+    uint32_t file_count; /* of all members */
+    uint8_t *scratch;    /* for reads */
     void *scratch_block;
 };
 
@@ -34,19 +30,18 @@ struct value_files;
 
 struct value_figures {
     uint64_t places, live_bytes, bytes;
-    uint32_t files;
+    uint64_t retired_bytes; /* that are on the disk beside those, only for checkpoints */
+    uint32_t files, leaving_files;
+    uint32_t condemnations; /* so far */
+    bool is_filling; /* values have been put that are not yet with the disk */
     bool is_writing; /* a completion will come */
-    bool has_failed; /* a batch could not be written. It stays in memory until value_files_flush tries again */
+    int failure;     /* of a batch's write, or 0. The batch stays in memory until value_files_flush tries again */
 };
-
-bool value_block_is_whole(const char *name, uint64_t offset, const uint8_t *block);
-
-/* Removes the files of earlier starts. What cannot be removed only takes space. */
-void value_home_sweep(struct value_home *home);
 
 /* NULL: there is no memory. */
 struct value_files *value_files_create(struct value_home *home, uint32_t group);
-/* Removes all files, or only closes them. No batch may be with the disk, unless that is closed too. */
+/* Closes all files, and may remove those that no checkpoint lists. No batch may be with the disk, unless that is closed
+ * too. */
 void value_files_destroy(struct value_files *files, bool removes);
 
 /* Returns the value's place, or 0 if both batches are full, or if the memory or the disk has no room. */
@@ -54,6 +49,11 @@ uint64_t value_files_put(struct value_files *files, struct span value);
 /* 0, ERROR_CORRUPT, or an error of the disk. */
 int value_files_read(struct value_files *files, uint64_t place, uint8_t *out, size_t size);
 void value_files_release(struct value_files *files, uint64_t place, size_t size);
+
+static inline uint32_t value_place_number(uint64_t place)
+{
+    return (uint32_t)(place >> 32);
+}
 
 /* A read that does not wait. Its blocks stay valid when the place is released, or the files are destroyed. */
 struct value_fetch {
@@ -76,6 +76,17 @@ bool value_files_complete(struct value_files *files, uint64_t token, int status)
 /* True if it has marked more files as leaving. */
 bool value_files_choose_leaving(struct value_files *files);
 bool value_files_is_leaving(const struct value_files *files, uint64_t place);
+/* Lets a damaged file leave, however full it is. False: none of that number holds values. */
+bool value_files_condemn(struct value_files *files, uint32_t number);
+
+struct value_file_status {
+    struct value_name name;
+    uint64_t written_bytes;
+    bool is_condemned;
+    bool is_listed; /* a checkpoint may list it */
+};
+/* Of the first file whose number is not below that one. False: there is none. */
+bool value_files_from(const struct value_files *files, uint32_t number, struct value_file_status *out);
 
 struct value_figures value_files_figures(const struct value_files *files);
 

@@ -4,6 +4,8 @@
 #include "base/error.h"
 #include "base/heap_system.h"
 #include "base/panic.h"
+#include "lab/world/world_cache.h"
+#include "node/node_cold.h"
 
 struct backup_state backup;
 
@@ -17,7 +19,9 @@ static struct heap *make_region(size_t size)
 
 static struct revival *revive_base(const struct followed *followed)
 {
-    const struct revival_memory memory = {make_region, heap_destroy_system, followed->command_bytes_max};
+    struct revival_memory memory = {make_region, heap_destroy_system, .command_bytes_max = followed->command_bytes_max};
+    if (followed->has_cold)
+        memory = cache_for_revival(memory);
     struct revival *revival = revival_create(&followed->base, &memory);
     invariant(revival != NULL &&
                   (followed->state.size == 0 || revival_load(revival, buffer_span(&followed->state)) == NULL),
@@ -45,6 +49,7 @@ static bool read_state(struct node *node, uint32_t group, struct followed *follo
 {
     struct buffer piece = {.heap = backup.heap};
     bool read;
+    followed->has_cold = node_may_have_cold(node);
     do {
         buffer_clear(&piece);
         read = node_backup_state(node, group, followed->base.index, followed->state.size, &piece) == OK &&

@@ -22,6 +22,7 @@ struct followed {
     struct buffer state, stream; /* at the base, and behind it */
     uint64_t least_index;        /* the first at which its directory, if it has one, lists backup.least_groups */
     uint64_t command_bytes_max;  /* as in revival_memory */
+    bool has_cold;               /* the state may have cold values */
     struct backup_cut cuts[ROUNDS_MAX];
 };
 

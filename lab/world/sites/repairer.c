@@ -5,6 +5,7 @@
 #include "base/error.h"
 #include "base/heap_system.h"
 #include "base/panic.h"
+#include "lab/world/world_cache.h"
 #include "base/time.h"
 #include "node/node_balance.h"
 #include "service/directory/directory_transfers.h"
@@ -46,7 +47,10 @@ static struct revival *load_checkpoint(struct world *world, struct node *node, c
         base.size = load_u64(piece.data);
         base.table_size = load_u64(piece.data + 8);
     }
-    struct revival *revival = revival_create(&base, &(struct revival_memory){make_region, heap_destroy_system, 0});
+    struct revival_memory memory = {.region_make = make_region, .region_free = heap_destroy_system};
+    if (world->options.cold)
+        memory = cache_for_revival(memory);
+    struct revival *revival = revival_create(&base, &memory);
     invariant(revival != NULL && (state.size == 0 || revival_load(revival, buffer_span(&state)) == NULL),
               "a copy's checkpoint can be loaded");
     buffer_free(&state);

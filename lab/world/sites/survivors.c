@@ -4,6 +4,7 @@
 #include "base/error.h"
 #include "base/heap_system.h"
 #include "base/panic.h"
+#include "lab/world/world_cache.h"
 #include "storage/identity.h"
 
 enum { DISKS_BYTES = 256 << 20 };
@@ -28,7 +29,8 @@ static struct survivor *copy_of(const struct process *process, struct heap *heap
     survivor->options.disk = &survivor->disk.door;
     survivor->options.init = survivor->options.checks_members = false;
     survivor->options.memory_bytes = 0;
-    survivor->options.cache = (struct node_cache){0};
+    if (process->options.cache.halt != NULL)
+        survivor->options.cache = cache_of_tool();
     survivor->options.last_resort = NULL;
     survivor->options.crew = (struct crew_door){0};
     return survivor;

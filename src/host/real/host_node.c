@@ -439,10 +439,9 @@ void host_node_options(struct node_options *out, struct group_spec *first, uint6
 }
 
 #ifdef LOCKSTEP_ADVERSARY
-static void halt(void *context)
+static void halt(void *context, const char *why)
 {
-    struct real_host *host = context;
-    host_fail(host, node_failure(host->node));
+    host_fail(context, why);
     _exit(EXIT_FAILURE);
 }
 #endif

@@ -84,6 +84,8 @@ int node_backup_state(struct node *node, uint32_t group, uint64_t index, uint64_
     if (error == OK)
         error = checkpoint_read(backups_of(node)->lending.reader, head->part_size + offset, BACKUP_PIECE_BYTES, &bytes);
     if (error == ERROR_CORRUPT || error == ERROR_IO) {
+        if (backups_of(node)->lending.reader != NULL)
+            (void)member_annex_is_damaged(member, backups_of(node)->lending.reader);
         member_forget_base(member);
         node_lending_end(node); /* a repair may put a sound file under that name */
     }

@@ -23,6 +23,7 @@
 #include "service/kv/transfer/transfer_settle.h"
 
 enum { NOBODY = DIRECTORY_CLIENT_NODE_MAX + 1, WINDOW = 16, PIECE_BYTES = 64 << 10, SEGMENT_BYTES = 1 << 20 };
+enum { VALUE_FILE_BYTES = 16 << 20 };
 static const uint64_t DATA_SPACE = UINT64_C(3) << 40, WORKING_BYTES = HEAP_GIB(8), FIRST_REGION_BYTES = 2 << 20;
 
 struct revival {
@@ -68,6 +69,7 @@ static bool make_learner(struct revival *revival)
         return false;
     node->options = &revival->options;
     node->heap = revival->heap;
+    node->disk = revival->options.disk;
     node->identity.level = LEVEL_NEWEST; /* so none has to be noted */
     node->identity.birth_level = revival->base.origin.birth_level;
     node->members[node->member_count++] = revival->member;
@@ -94,6 +96,9 @@ struct revival *revival_create(const struct archive_base *base, const struct rev
                                                  .groups = &revival->spec,
                                                  .group_count = 1,
                                                  .window = WINDOW,
+                                                 .disk = memory->disk,
+                                                 .wal_segment_bytes = VALUE_FILE_BYTES,
+                                                 .cache = memory->cache,
                                                  .region_make = memory->region_make,
                                                  .region_free = memory->region_free};
     }
@@ -124,14 +129,15 @@ const char *revival_load(struct revival *revival, struct span bytes)
     uint64_t missing = revival->base.table_size - revival->tables.size;
     size_t tables = missing < bytes.size ? (size_t)missing : bytes.size;
     if (revival->loaded == 0)
-        member->service->restore_begin(member->service_self);
+        member_unpack_begin(member, NULL);
     revival->loaded += bytes.size;
-    bool good = buffer_append(&revival->tables, span_take(&bytes, tables), tables) &&
-                (bytes.size == 0 || member->service->restore_next(member->service_self, bytes));
-    if (!good || revival->loaded < revival->base.size)
-        return failure(member, good);
-    good = member_tables_read(member, buffer_span(&revival->tables)) &&
-           member->service->restore_end(member->service_self);
+    bool good = buffer_append(&revival->tables, span_take(&bytes, tables), tables);
+    int error = good ? member_unpack(member, bytes) : ERROR_NO_MEMORY;
+    if (error == ERROR_NO_SPACE || error == ERROR_IO)
+        return error == ERROR_IO ? "its values cannot be written to the disk" : "the disk has no room for its values";
+    if (error != OK || revival->loaded < revival->base.size)
+        return failure(member, error == OK);
+    good = member_tables_read(member, buffer_span(&revival->tables)) && member_unpack_end(member) == OK;
     member->state_index = revival->base.index;
     parts_on_member(member, MEMBER_REPLACED);
     if (good)
@@ -493,6 +499,13 @@ static int add_all(struct checkpoint_writer *writer, struct buffer *bytes)
     return error;
 }
 
+bool revival_next_piece(struct revival *revival, struct buffer *out, size_t bytes)
+{
+    struct member *member = revival->member;
+    parts_on_member(member, MEMBER_LOADING);
+    return member->service->checkpoint_next(member->service_self, out, bytes);
+}
+
 int revival_write(struct revival *revival, struct disk *disk, uint32_t node)
 {
     struct member *member = revival->member;
@@ -512,7 +525,7 @@ int revival_write(struct revival *revival, struct disk *disk, uint32_t node)
         return result;
     member->service->checkpoint_begin(member->service_self);
     for (bool more = true; more && result == OK; result = add_all(writer, &bytes))
-        more = member->service->checkpoint_next(member->service_self, &bytes, PIECE_BYTES);
+        more = revival_next_piece(revival, &bytes, PIECE_BYTES);
     member->service->checkpoint_end(member->service_self);
     if (result == OK)
         result = checkpoint_finish(writer, &head);

@@ -1,5 +1,5 @@
 /* A *revival*: one group's state, brought back outside of any cluster by the code that members run, and made the
- * beginning of a new one. It is a learner at a node without peers, disk or time. */
+ * beginning of a new one. It is a learner at a node without peers, log or time. */
 #ifndef LOCKSTEP_NODE_BACKUP_REVIVAL_H
 #define LOCKSTEP_NODE_BACKUP_REVIVAL_H
 
@@ -19,6 +19,9 @@ struct revival_memory {
     /* As in the members' tuning; 0: the default. It counts only while the group has no grant, which states this limit
      * in the log (contract/memory.h). */
     uint64_t command_bytes_max;
+    /* Where cold values go, with the submit() below, and when they do. Without it, a state that has some is refused. */
+    struct disk *disk;
+    struct node_cache cache;
 };
 
 /* NULL: no memory. */
@@ -73,6 +76,8 @@ struct shard_claim revival_claim(const struct revival *revival, bool is_spare);
 uint64_t revival_items(const struct revival *revival);
 /* For repair/, which changes the state in other ways than a new cluster does. */
 struct member *revival_member(const struct revival *revival);
+/* The service's checkpoint_next, which keeps the cold values that it reads from filling the memory. */
+bool revival_next_piece(struct revival *revival, struct buffer *out, size_t bytes);
 /* Ends the history that it has kept, and appends the clues. False: no memory. */
 bool revival_take_clues(struct revival *revival, struct buffer *out);
 /* As node_read_local. */

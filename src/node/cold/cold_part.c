@@ -1,131 +1,71 @@
-/* Gives services the door to their cold values (contract/cold.h), and keeps those in value files
- * (storage/value_files.h).
- *
- * The files hold nothing that the checkpoints and the log lack. So a node that cannot read a value halts, and its next
- * start loses nothing, even if it is alone. The command that wanted the value cannot go on without it, and cannot be
- * taken back. */
-#include <string.h>
-
+/* The door of a member's service to its value files, and when those are written (cold_internal.h). */
 #include "base/array.h"
 #include "base/compare.h"
-#include "base/error.h"
-#include "base/panic.h"
+#include "base/hash.h"
 #include "base/time.h"
-#include "node/capabilities.h"
-#include "node/cold/cold_fetch.h"
+#include "node/cold/cold_internal.h"
 #include "node/cold/cold_rules.h"
+#include "node/kernel/node_parts.h"
 #include "node/node_cold.h"
-#include "node/part.h"
-#include "storage/value_files.h"
+#include "storage/value_keep.h"
 
-enum { RETRY_MS = 1000, FILE_BYTES_MIN = 64 << 10, FILE_BYTES_MAX = 64 << 20 };
-
-struct cold {
-    struct value_home home; /* it has no disk before the first member starts */
-    /* The files of members that have gone while the disk had a batch of theirs. */
-    struct value_files **orphans;
-    uint32_t orphan_count, orphan_capacity;
-    uint32_t open_count; /* of members that have files */
-    struct fetches fetches;
-    uint32_t awaited; /* by the command that is being probed */
+enum {
+    FLUSH_MS = 20, /* so that batches are few, since each is synced */
+    RETRY_MS = 1000,
+    FILE_BYTES_MIN = 64 << 10,
+    FILE_BYTES_MAX = 64 << 20,
+    SLACK_BYTES_MIN = 1 << 20, /* by which a heap may pass its target before anybody waits for the disk */
+    SLACK_PARTS = 16,
+    FRUITLESS_PIECES_MAX = 64,
 };
-
-struct member_cold {
-    struct cold_door door;
-    struct value_files *files; /* NULL until the first value is put */
-    int64_t retry_ns;          /* of a write that has failed; 0: none has */
-};
-
-static struct cold *cold_of(const struct node *node)
-{
-    return node->parts[PART_cold];
-}
-
-static struct member_cold *member_cold_of(const struct member *member)
-{
-    return member->parts[PART_cold];
-}
-
-static struct value_figures figures_of(const struct member *member)
-{
-    const struct value_files *files = member_cold_of(member)->files;
-    return files != nullptr ? value_files_figures(files) : (struct value_figures){};
-}
 
 /* ---- the door ---- */
 
-/* Each member has its place among the orphans beforehand, since its end cannot fail. */
-static bool open_files(struct member *member)
-{
-    struct cold *cold = cold_of(member->node);
-    struct member_cold *state = member_cold_of(member);
-    if (state->files != nullptr || cold->home.disk == nullptr ||
-        !array_reserve(member->node->heap, &cold->orphans, &cold->orphan_capacity,
-                       cold->orphan_count + cold->open_count + 1))
-        return state->files != nullptr;
-    state->files = value_files_create(&cold->home, member->spec->group);
-    cold->open_count += state->files != nullptr;
-    return state->files != nullptr;
-}
-
 static uint64_t put(void *context, struct span value)
 {
-    struct member *member = context;
-    return open_files(member) ? value_files_put(member_cold_of(member)->files, value) : 0;
-}
-
-static void read_value(void *context, uint64_t place, uint8_t *out, size_t size)
-{
-    struct member *member = context;
-    struct node *node = member->node;
-    node->counters.cold_reads++;
-    if (fetches_take(&cold_of(node)->fetches, place, out))
-        return;
-    node->counters.cold_reads_awaited++;
-    int result = value_files_read(member_cold_of(member)->files, place, out, size);
-    if (result == OK)
-        return;
-    if (rule_is_off(member->spec, COLD_DAMAGE_SERVED)) {
-        memset(out, 0, size);
-        return;
-    }
-    node->begins_anew |= !node->failed;
-    node_fail(node,
-              "a value of group %s could not be read back from its file values-* (%s). Nothing is lost: start the node "
-              "again, and it gets the value from its checkpoint and its log",
-              member->spec->name, result);
-    node->options->cache.halt(node->options->cache.context);
-    invariant(false, "COLD a host that halts does not return");
+    return value_files_put(((struct member *)context)->values, value);
 }
 
 static void want(void *context, uint64_t place, size_t size)
 {
     struct member *member = context;
     struct cold *cold = cold_of(member->node);
-    uint32_t number = fetches_want(&cold->fetches, member_cold_of(member)->files, place, size, member->node->now_ns);
+    uint32_t number = fetches_want(&cold->fetches, member->values, place, size, member->node->now_ns);
     cold->awaited = number != 0 ? number : cold->awaited;
 }
 
 static void release(void *context, uint64_t place, size_t size)
 {
-    value_files_release(member_cold_of(context)->files, place, size);
+    struct member *member = context;
+    value_files_release(member->values, place, size);
+    cold_damage_released(member, place);
 }
 
 static bool is_leaving(void *context, uint64_t place)
 {
-    return value_files_is_leaving(member_cold_of(context)->files, place);
+    return value_files_is_leaving(((struct member *)context)->values, place);
+}
+
+static void keep(void *context, uint64_t place, size_t size)
+{
+    value_keep_place(((struct member *)context)->values, place, size);
+}
+
+static uint64_t claim(void *context, uint64_t place, size_t size)
+{
+    return value_keep_claim(((struct member *)context)->values, place, size);
 }
 
 /* ---- for fronts ---- */
 
 bool node_may_have_cold(const struct node *node)
 {
-    return node->options->cache.halt != nullptr;
+    return node->options->cache.halt != nullptr && node->disk != nullptr;
 }
 
 bool node_has_cold(const struct node *node)
 {
-    return cold_of(node)->open_count > 0;
+    return cold_of(node)->home.file_count > 0;
 }
 
 uint32_t node_fetch(struct node *node, uint32_t group, const struct command *command)
@@ -133,7 +73,7 @@ uint32_t node_fetch(struct node *node, uint32_t group, const struct command *com
     struct cold *cold = cold_of(node);
     const struct member *member = node_member_of(node, group);
     cold->awaited = 0;
-    if (member != nullptr && member_cold_of(member)->files != nullptr && member->service->probe != nullptr)
+    if (member != nullptr && member->values != nullptr && member->service->probe != nullptr)
         member->service->probe(member->service_self, command);
     return cold->awaited;
 }
@@ -145,74 +85,132 @@ bool node_is_fetching(const struct node *node, uint32_t number)
 
 /* ---- members ---- */
 
-/* Members that must write equal checkpoints keep all in memory. */
-static bool has_door(const struct member *member)
+static void make_home(struct node *node)
 {
-    return node_may_have_cold(member->node) && member->memory != nullptr && group_can(member->spec)->checkpoint_alone;
+    const struct node_options *options = node->options;
+    cold_of(node)->home = (struct value_home){
+        .disk = node->disk,
+        .heap = node->heap,
+        .file_bytes = smaller(larger(options->wal_segment_bytes, FILE_BYTES_MIN), FILE_BYTES_MAX),
+        .start = hash_mix((uint64_t)options->wall_ns, options->id)};
+    cold_of(node)->fetches.heap = node->heap;
 }
 
-static void open_home(struct member *member)
+/* Each member has its place among the orphans beforehand, since its end cannot fail. */
+static void open_door(struct member *member)
 {
-    struct node *node = member->node;
-    struct value_home *home = &cold_of(node)->home;
-    if (home->disk != nullptr || node->disk == nullptr)
+    struct cold *cold = cold_of(member->node);
+    if (!node_may_have_cold(member->node) || member->memory == nullptr ||
+        member->memory->cache.keeper.context == nullptr ||
+        !array_reserve(member->node->heap, &cold->orphans, &cold->orphan_capacity,
+                       cold->orphan_count + cold->open_count + 1) ||
+        (member->values = value_files_create(&cold->home, member->spec->group)) == nullptr)
         return;
-    uint64_t file_bytes = smaller(larger(node->options->wal_segment_bytes, FILE_BYTES_MIN), FILE_BYTES_MAX);
-    *home = (struct value_home){
-        .disk = node->disk, .heap = node->heap, .file_bytes = file_bytes, .start = node->incarnation};
-    cold_of(node)->fetches.heap = node->heap;
-    value_home_sweep(home);
+    cold->open_count++;
+    struct cold_door *door = &member_cold_of(member)->door;
+    *door = (struct cold_door){member, put, cold_read, want, release, is_leaving, cold_try_read, cold_lack, keep, claim};
+    member->memory->cache.door = door;
+    member->memory->cache.heap_bytes = UINT64_MAX;
 }
 
 /* Before the service's `tidy`. */
 static void set_cache(struct member *member)
 {
-    struct member_cold *state = member_cold_of(member);
-    if (!has_door(member))
+    if (member->values == nullptr)
         return;
-    state->door = (struct cold_door){member, put, read_value, want, release, is_leaving};
-    member->memory->cache.door = &state->door;
     member->memory->cache.heap_bytes = member->node->options->cache.heap_bytes;
     member->memory->cache.value_bytes_min = member->node->options->cache.value_bytes_min;
 }
 
-/* While the service has more to put, batches are written only when they are full. */
-static void write_and_reclaim(struct member *member)
+static bool exceeds_cache(const struct member *member, uint64_t slack_bytes)
 {
-    struct node *node = member->node;
-    struct member_cold *state = member_cold_of(member);
-    fetches_expire(&cold_of(node)->fetches, node->now_ns);
-    if (state->files == nullptr || node->failed)
+    return beyond(heap_used(member->service_heap), member->memory->cache.heap_bytes) > slack_bytes;
+}
+
+/* Loading and replay make values faster than turns could write them, so they wait for the disk. */
+static void spill(struct member *member, uint32_t fruitless_max)
+{
+    const struct service_cache *cache = &member->memory->cache;
+    struct value_home *home = &cold_of(member->node)->home;
+    if (!exceeds_cache(member, larger(cache->heap_bytes / SLACK_PARTS, SLACK_BYTES_MIN)))
         return;
-    if (figures_of(member).has_failed && state->retry_ns == 0)
-        state->retry_ns = node->now_ns + RETRY_MS * NS_PER_MS;
-    if (state->retry_ns != 0 ? state->retry_ns <= node->now_ns : !member->rest.untidy) {
-        value_files_flush(state->files);
-        state->retry_ns = figures_of(member).has_failed ? node->now_ns + RETRY_MS * NS_PER_MS : 0;
+    home->waits = true;
+    for (uint32_t fruitless = 0; fruitless < fruitless_max && exceeds_cache(member, 0);) {
+        size_t before = heap_used(member->service_heap);
+        if (!cache->keeper.cool(cache->keeper.context))
+            break;
+        fruitless += heap_used(member->service_heap) >= before;
     }
-    if (member->memory->cache.reclaims || !value_files_choose_leaving(state->files))
+    home->waits = false;
+}
+
+static void member_spill(struct member *member)
+{
+    set_cache(member);
+    if (member->values != nullptr)
+        spill(member, UINT32_MAX);
+}
+
+static void after_bundle(struct member *member, const struct effect_deliver *)
+{
+    if (member->values == nullptr || member->ahead != nullptr)
         return;
-    member->memory->cache.reclaims = member->rest.untidy = true;
-    node->counters.reclaimings++;
+    if (!member->started)
+        member_spill(member);
+    else
+        spill(member, FRUITLESS_PIECES_MAX);
+}
+
+/* A batch that is full is written at once. */
+static void flush(struct member *member)
+{
+    struct member_cold *state = member_cold_of(member);
+    int64_t now_ns = member->node->now_ns;
+    if (state->flush_ns != 0 && state->flush_ns <= now_ns) {
+        value_files_flush(member->values);
+        state->flush_ns = 0;
+    }
+    const struct value_figures figures = figures_of(member);
+    if (figures.is_writing || (!figures.is_filling && figures.failure == OK))
+        state->flush_ns = 0;
+    else if (state->flush_ns == 0)
+        state->flush_ns = now_ns + (figures.failure != OK ? RETRY_MS : FLUSH_MS) * NS_PER_MS;
+}
+
+static void end_turn(struct member *member)
+{
+    fetches_expire(&cold_of(member->node)->fetches, member->node->now_ns);
+    if (member->values == nullptr || member->node->failed)
+        return;
+    flush(member);
+    cold_damage_turn(member);
+    cold_space_turn(member);
+}
+
+static void start(struct member *member)
+{
+    cold_space_loaded(member);
+    if (member->values != nullptr)
+        cold_damage_starts(member);
 }
 
 static void close_files(struct member *member, bool removes)
 {
     struct cold *cold = cold_of(member->node);
-    struct member_cold *state = member_cold_of(member);
-    if (state->files == nullptr)
+    if (member->values == nullptr)
         return;
     if (removes && figures_of(member).is_writing)
-        cold->orphans[cold->orphan_count++] = state->files;
+        cold->orphans[cold->orphan_count++] = member->values;
     else
-        value_files_destroy(state->files, removes);
+        value_files_destroy(member->values, removes);
     cold->open_count--;
-    state->files = nullptr;
+    member->values = nullptr;
 }
 
 static void free_member(struct member *member)
 {
     close_files(member, true);
+    cold_damage_free(member);
 }
 
 static void close_all(struct node *node)
@@ -229,11 +227,9 @@ static void disk_complete(struct node *node, uint64_t token, int status)
     struct cold *cold = cold_of(node);
     if (disk_token_owner(token) != DISK_TOKEN_VALUES || fetches_complete(&cold->fetches, token, status, node->now_ns))
         return;
-    for (struct member *member = node->awake; member != nullptr; member = member->rest.next) {
-        struct value_files *files = member_cold_of(member)->files;
-        if (files != nullptr && value_files_complete(files, token, status))
+    for (struct member *member = node->awake; member != nullptr; member = member->rest.next)
+        if (member->values != nullptr && value_files_complete(member->values, token, status))
             member->rest.untidy = true; /* its service may be waiting for room */
-    }
     for (uint32_t i = 0; i < cold->orphan_count; i++) {
         if (!value_files_complete(cold->orphans[i], token, status))
             continue;
@@ -250,14 +246,20 @@ static bool is_writing(const struct member *member)
     return figures_of(member).is_writing;
 }
 
+static int64_t or_never(int64_t at_ns)
+{
+    return at_ns != 0 ? at_ns : INT64_MAX;
+}
+
 static int64_t member_deadline_ns(const struct member *member)
 {
-    return member_cold_of(member)->retry_ns != 0 ? member_cold_of(member)->retry_ns : INT64_MAX;
+    const struct member_cold *state = member_cold_of(member);
+    return earlier_ns(or_never(state->flush_ns), earlier_ns(or_never(state->pass_ns), or_never(state->ask_ns)));
 }
 
 static int64_t member_idle_until_ns(const struct member *member)
 {
-    return has_door(member) ? PART_STEADY : PART_IDLE;
+    return member->values != nullptr ? PART_STEADY : PART_IDLE;
 }
 
 static int64_t idle_until_ns(const struct node *)
@@ -270,8 +272,9 @@ static const char *member_check(struct member *member)
     const struct value_figures figures = figures_of(member);
     if (member->memory != nullptr && member->memory->cache.places != figures.places)
         return "COLD-1 a service and its value files count different places";
-    /* Each of the two batches may keep one. */
-    return figures.places == 0 && figures.files > 2 ? "COLD-2 value files stay although they hold nothing" : nullptr;
+    /* Each of the two batches may keep one, and a checkpoint that is being written any. */
+    bool is_kept = figures.places > 0 || member->checkpointing.writer != nullptr;
+    return !is_kept && figures.files > 2 ? "COLD-2 value files stay although they hold nothing" : nullptr;
 }
 
 const struct node_part cold_part = {
@@ -280,14 +283,21 @@ const struct node_part cold_part = {
     .member_check = member_check,
     .node_state_size = sizeof(struct cold),
     .member_state_size = sizeof(struct member_cold),
-    .on_node = {[NODE_CLOSING] = close_all},
-    .on_member = {[MEMBER_STARTS] = open_home,
+    .on_node = {[NODE_MADE] = make_home, [NODE_CLOSING] = close_all},
+    .on_member = {[MEMBER_MADE] = open_door,
+                  [MEMBER_STARTS] = start,
                   [MEMBER_STEPPED] = set_cache,
-                  [MEMBER_TURN_ENDS] = write_and_reclaim,
+                  [MEMBER_TURN_ENDS] = end_turn,
+                  [MEMBER_SAVED] = cold_space_saved,
+                  [MEMBER_LOADING] = member_spill,
+                  [MEMBER_ADOPTED] = cold_space_loaded,
                   [MEMBER_FREED] = free_member},
     .member_next_ns = member_deadline_ns,
     .busy = {[NEEDS_EVERY_TURN] = is_writing},
     .idle_until_ns = idle_until_ns,
     .member_idle_until_ns = member_idle_until_ns,
+    .messages = MESSAGE_BIT(COLD_MESSAGES_END) - MESSAGE_BIT(COLD_LACK),
+    .receive = cold_receive,
+    .after_bundle = after_bundle,
     .disk_complete = disk_complete,
 };

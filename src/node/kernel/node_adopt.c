@@ -7,6 +7,7 @@
  * them are durable. */
 #include <string.h>
 
+#include "base/compare.h"
 #include "base/panic.h"
 #include "base/time.h"
 #include "contract/message.h"
@@ -74,7 +75,8 @@ static bool read_from(struct member *member, struct checkpoint_reader *reader, c
                           .part_size = head->part_size,
                           .table_size = head->table_size};
     int error = checkpoint_read(reader, offset, CHUNK_BYTES, &out->bytes);
-    replace_if_damaged(member, head->index, error);
+    if (error != OK && !member_annex_is_damaged(member, reader))
+        replace_if_damaged(member, head->index, error);
     return error == OK;
 }
 
@@ -517,16 +519,16 @@ static void seal_file(struct member *member)
 int member_load_piece(struct member *member, struct checkpoint_reader *reader, const struct checkpoint_head *head)
 {
     struct adopting *state = &member->adopting;
-    uint64_t front = head->part_size + head->table_size;
+    uint64_t front = head->part_size + head->table_size, end = head->size - head->annex.size;
     if (state->loaded == 0) {
         buffer_init(&state->front, member->node->heap);
         member_increments_end(member);
-        member->service->restore_begin(member->service_self);
+        member_unpack_begin(member, head);
     }
     struct span bytes = {0};
-    if (state->loaded < head->size) {
-        int error = checkpoint_read(reader, state->loaded, member->spec->is_shard ? SHARD_LOAD_BYTES : LOAD_BYTES,
-                                    &bytes);
+    if (state->loaded < end) {
+        size_t size = (size_t)smaller(end - state->loaded, member->spec->is_shard ? SHARD_LOAD_BYTES : LOAD_BYTES);
+        int error = checkpoint_read(reader, state->loaded, size, &bytes);
         if (error < 0) return error;
         if (bytes.size == 0) return ERROR_CORRUPT;
         state->loaded += bytes.size;
@@ -535,13 +537,17 @@ int member_load_piece(struct member *member, struct checkpoint_reader *reader, c
         if (mine > 0 && !buffer_append(&state->front, bytes.data, mine)) return ERROR_NO_MEMORY;
         bytes.data += mine;
         bytes.size -= mine;
-        if (bytes.size > 0 && !member->service->restore_next(member->service_self, bytes)) return ERROR_CORRUPT;
+        error = member_unpack(member, bytes);
+        if (error < 0)
+            return error;
     }
-    if (state->loaded < head->size) return 0;
+    if (state->loaded < end)
+        return 0;
     struct span table = {state->front.data + head->part_size, head->table_size};
     if (!member_tables_read(member, table))
         return ERROR_CORRUPT;
-    if (!member->service->restore_end(member->service_self)) return ERROR_CORRUPT;
+    if (member_unpack_end(member) != OK)
+        return ERROR_CORRUPT;
     member->state_index = head->index;
     member->checkpoint_index = head->index;
     member->saving.saved_wall_ns = member->node->wall_ns;

@@ -4,7 +4,8 @@
  * CHECKPOINT effect, the service's state is frozen then (checkpoint_begin) and written one piece a turn, at most one a
  * millisecond while there is no hurry, so that no command waits for more than one piece. When the file is durable and
  * verified the member learns it as STATE, and the log before the position that it named may go. The service's pieces
- * may be only what has changed (node_increment.c); the member does not know. */
+ * may be only what has changed (node_increment.c), or have the places of cold values (node_annex.h); the member does
+ * not know. */
 #include <string.h>
 
 #include "base/panic.h"
@@ -30,14 +31,21 @@ static bool is_given_up(const struct member *member)
     return member->memory != NULL && member->memory->checkpoint_given_up;
 }
 
+/* 0 if it can be finished. */
+static int failure_of(const struct member *member)
+{
+    return is_given_up(member) ? ERROR_NO_MEMORY : member_annex_failure(member);
+}
+
 static bool can_go_on(const struct member *member)
 {
     const struct checkpointing *state = &member->checkpointing;
     if (state->writer == NULL)
         return false;
-    if (is_given_up(member))
+    if (failure_of(member) != OK)
         return !checkpoint_busy(state->writer); /* the disk may still read its buffers */
-    return state->finishing ? checkpoint_wants_step(state->writer) : checkpoint_ready(state->writer);
+    return state->finishing ? checkpoint_wants_step(state->writer)
+                            : checkpoint_ready(state->writer) && !member_annex_waits(member);
 }
 
 bool member_checkpoint_busy(const struct member *member)
@@ -81,6 +89,7 @@ static void finished(struct member *member, int result)
     struct checkpointing *state = &member->checkpointing;
     struct event_state event = {.kind = STATE_FAILED, .index = state->head.index};
     close_service(member);
+    member_annex_end(member);
     member->saving.took_ns = member->node->now_ns - member->saving.began_ns;
     member->saving.failed = result != 1;
     if (result == 1) {
@@ -137,13 +146,15 @@ void member_checkpoint_begin(struct member *member, const struct effect_checkpoi
                                              .sealed = !group_can(member->spec)->checkpoint_alone,
                                              .part_size = effect->part.size}};
     state->began_position = wal_next_position(node->wal, member->spec->group);
-    state->data_bytes = member->service->bytes_used(member->service_self);
-    member_increment_choose(member);
-    checkpoint_follow(&state->head, &member->checkpoint_head);
+    state->data_bytes = member_checkpoint_bytes(member);
     buffer_init(&state->piece, node->heap);
     bool good = effect->part.size == 0 || buffer_append(&state->piece, effect->part.data, effect->part.size);
     good = good && member_tables_write(member, &state->piece);
     state->head.table_size = state->piece.size - state->head.part_size;
+    good = good && member_annex_begin(member);
+    if (state->annex.stage == ANNEX_NONE)
+        member_increment_choose(member);
+    checkpoint_follow(&state->head, &member->checkpoint_head);
     member->saving.began_ns = node->now_ns;
     member->saving.asked = member->cutting.asked = false;
     int error = good ? checkpoint_begin(&state->writer, node->heap, node->disk, &state->head) : ERROR_NO_MEMORY;
@@ -152,6 +163,7 @@ void member_checkpoint_begin(struct member *member, const struct effect_checkpoi
             member_make_room(member);
         struct event_state event = {.kind = STATE_FAILED, .index = state->head.index};
         state->writer = NULL;
+        member_annex_end(member);
         buffer_free(&state->piece);
         member->saving.failed = true;
         node->counters.checkpoints_failed++;
@@ -228,8 +240,7 @@ static void lay_out(struct member *member, size_t bytes)
     for (size_t asked = 0; asked < bytes && state->piece.size < bytes; asked += PIECE_BYTES) {
         if (state->service_done || is_given_up(member))
             return;
-        state->service_done = !member->service->checkpoint_next(member->service_self, &state->piece, PIECE_BYTES) &&
-                              member_increment_close(member);
+        state->service_done = !member_annex_next(member, PIECE_BYTES) && member_increment_close(member);
     }
 }
 
@@ -260,8 +271,8 @@ void member_checkpoint_drive(struct member *member)
     state->next_piece_ns = member->node->now_ns + (is_behind(member) ? 0 : PIECE_INTERVAL_US * NS_PER_US);
     if (state->finishing) {
         result = checkpoint_step(state->writer);
-    } else if (is_given_up(member)) {
-        result = ERROR_NO_MEMORY;
+    } else if (failure_of(member) != OK) {
+        result = failure_of(member);
     } else {
         size_t bytes = piece_bytes(member);
         if (state->piece.size == 0)
@@ -277,6 +288,7 @@ void member_checkpoint_drive(struct member *member)
             state->next_piece_ns = 0; /* only a file that is read back in several parts has to wait */
             if (state->kind == CHECKPOINT_INCREMENT)
                 checkpoint_add_base(state->writer, &member->increments.base);
+            member_annex_finish(member);
             result = checkpoint_finish(state->writer, &state->head);
         }
     }

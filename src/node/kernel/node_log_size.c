@@ -41,7 +41,7 @@ static uint64_t spacing_of_large_commands(const struct member *member, uint64_t 
  */
 uint64_t member_checkpoint_spacing(const struct member *member)
 {
-    uint64_t size = member->node->options->log_bytes, data = member->service->bytes_used(member->service_self);
+    uint64_t size = member->node->options->log_bytes, data = member_checkpoint_bytes(member);
     uint64_t large = spacing_of_large_commands(member, data), wanted = large > data / 2 ? large : data / 2;
     uint64_t most = SPACING_SEGMENTS_MAX * member->node->options->wal_segment_bytes;
     if (most > SPACING_LOGS_MAX * size)
@@ -60,7 +60,7 @@ static bool may_tell(const struct member *member, uint64_t cut)
     if (state->failures == 0)
         return cut > state->told;
     return passed_ns >= FULL_RETRY_MS * NS_PER_MS &&
-           node->disk->room(node->disk) >= member->service->bytes_used(member->service_self);
+           node->disk->room(node->disk) >= member_checkpoint_bytes(member);
 }
 
 static uint64_t tell_cut(struct member *member, uint64_t cut)
@@ -132,7 +132,7 @@ static bool is_long_to_replay(struct member *member)
 {
     struct service_memory *memory = member->memory;
     if (memory == NULL || memory->work < REPLAY_STEPS_MAX ||
-        memory->work < member->service->bytes_used(member->service_self) / 2 ||
+        memory->work < member_checkpoint_bytes(member) / 2 ||
         rule_is_off(member->spec, SAFEGUARD_WORK_CHECKPOINT))
         return false;
     memory->work /= 2; /* if the member does not make one now, it is asked again later */
@@ -146,7 +146,7 @@ static void note_tight_disk(struct member *member)
     if (node->leaves_room || group_can(member->spec)->checkpoint_alone)
         return;
     const struct adopting *adopting = &member->adopting;
-    uint64_t files = member->service->bytes_used(member->service_self) + CHECKPOINT_OVERHEAD +
+    uint64_t files = member_checkpoint_bytes(member) + CHECKPOINT_OVERHEAD +
                      (adopting->phase != ADOPT_NONE ? adopting->seal.size : 0);
     node->leaves_room = node->disk->room(node->disk) < files + 2 * node->options->log_bytes;
 }
@@ -218,7 +218,7 @@ static uint64_t cut_due(struct member *member)
     if (cut == 0 || !may_tell(member, cut) || !is_worth_hurry(member))
         return 0;
     /* A checkpoint of much data for little log would only be work. */
-    uint64_t data = member->service->bytes_used(member->service_self);
+    uint64_t data = member_checkpoint_bytes(member);
     if (!wal_is_short(node->wal) && wal_cut(node->wal, member->spec->group, data, 0) == 0)
         return 0;
     /* The last wish has freed nothing. A member may have to store more before it can drop anything. */
@@ -273,7 +273,7 @@ __attribute__((noinline)) static void leave_room_for_checkpoints(struct node *no
     bool awaited = false, proven = false;
     for (uint32_t i = 0; i < node->member_count; i++) {
         const struct member *member = node->members[i];
-        uint64_t used = member->service->bytes_used(member->service_self);
+        uint64_t used = member_checkpoint_bytes(member);
         data = used > data ? used : data;
         all_data += used;
         proven |= !group_can(member->spec)->checkpoint_alone;

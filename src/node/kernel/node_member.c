@@ -220,6 +220,9 @@ static void free_buffers(struct member *member)
 {
     session_table_clear(&member->sessions);
     member_increments_end(member);
+    member_unpack_free(member);
+    if (member->checkpointing.annex.stage != ANNEX_NONE)
+        buffer_free(&member->checkpointing.annex.list);
     buffer_free(&member->reply);
     buffer_free(&member->held);
     buffer_free(&member->instance.part);

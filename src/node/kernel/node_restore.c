@@ -136,18 +136,17 @@ static int load_checkpoint(struct restoring *restoring, struct checkpoint_head *
     int done = checkpoint_open(&reader, node->heap, node->disk, member->spec->group, head->index, head);
     if (done == 0) {
         while (done == 0 && !stops_loading(restoring)) {
-            tell_progress(node, "checkpoint", member->adopting.loaded, head->size);
+            tell_progress(node, "checkpoint", member->adopting.loaded, head->size - head->annex.size);
             done = member_load_piece(member, reader, head);
         }
         checkpoint_reader_free(reader);
     }
     if (done >= 0)
         return 0;
-    snprintf(
-        why, why_size,
-        "the checkpoint of group %s at index %llu is whole, and this build cannot load it (%s); start the build that "
-        "wrote it",
-        member->spec->name, (unsigned long long)head->index, error_text(done));
+    snprintf(why, why_size, "the checkpoint of group %s at index %llu is whole, and %s (%s); %s", member->spec->name,
+             (unsigned long long)head->index,
+             done == ERROR_NO_SPACE ? "its values cannot be stored" : "this build cannot load it", error_text(done),
+             done == ERROR_NO_SPACE ? "make room on the disk" : "start the build that wrote it");
     return done;
 }
 

@@ -8,6 +8,7 @@
 #include "contract/header.h"
 #include "contract/memory.h"
 #include "contract/runner.h"
+#include "node/kernel/node_annex.h"
 #include "node/kernel/node_role.h"
 #include "node/node.h"
 #include "node/kernel/session.h"
@@ -153,6 +154,7 @@ struct checkpointing {
     struct checkpoint_writer *writer; /* NULL: none is being written */
     enum checkpoint_kind kind;
     struct checkpoint_head head;
+    struct annexing annex;
     struct buffer piece;
     size_t piece_sent;
     uint64_t began_position;          /* of the log */
@@ -385,6 +387,8 @@ struct member {
     bool checkpoint_is_damaged; /* the youngest one; older ones then stay, however full the disk is */
     struct cutting cutting;
     struct adopting adopting;
+    struct unpacking unpacking;
+    struct value_files *values; /* which the part `cold` makes; NULL: all values stay in memory */
     struct lent_checkpoints lending;
 
     struct instance instance;

@@ -199,7 +199,7 @@ bool repair_put_state(struct revival *revival, const struct repair_record *recor
     struct upload_client client = {{record->group, record->ticket, .table_size = bytes.size}, put, context};
     member->service->checkpoint_begin(member->service_self);
     for (bool more = true; more && good; good = put_all(&client, &bytes))
-        more = member->service->checkpoint_next(member->service_self, &bytes, REPAIR_PIECE_BYTES_MAX / 2);
+        more = revival_next_piece(revival, &bytes, REPAIR_PIECE_BYTES_MAX / 2);
     member->service->checkpoint_end(member->service_self);
     buffer_free(&bytes);
     return good && heap_refused(member->service_heap) == 0 && put_piece(&client, (struct span){0});

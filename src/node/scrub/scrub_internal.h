@@ -23,12 +23,13 @@ enum { MARKS_KEPT_MIN = 64, MARKS_KEPT_MAX = 1024, VOTER_MARKS_OPEN_MAX = 8, MAR
 /* ---- files ---- */
 
 /* The small ones come first. A standby's point has the format of a checkpoint (storage/checkpoint_point.h). */
-enum file_kind { FILE_IDENTITY, FILE_INVENTORY, FILE_GROUPS, FILE_JOINED, FILE_CHECKPOINT, FILE_SEGMENT, FILE_POINT };
+enum file_kind { FILE_IDENTITY, FILE_INVENTORY, FILE_GROUPS, FILE_JOINED, FILE_CHECKPOINT, FILE_SEGMENT, FILE_POINT, FILE_VALUES };
 
 struct scrub_file {
     enum file_kind kind;
-    uint32_t group;  /* of a checkpoint */
-    uint64_t number; /* the index of a checkpoint, or the number of a segment */
+    uint32_t group;  /* of a checkpoint or a value file */
+    uint64_t number; /* the index of a checkpoint, or the number of a segment or a value file */
+    uint64_t start;  /* of a value file */
 };
 
 struct reading {

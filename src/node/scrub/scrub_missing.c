@@ -62,7 +62,7 @@ struct walk {
 
 static void walk_file(struct walk *walk, enum file_kind kind, uint32_t group, uint64_t number)
 {
-    const struct scrub_file file = {kind, group, number};
+    const struct scrub_file file = {.kind = kind, .group = group, .number = number};
     if (!scrub_file_is_in_use(walk->node, &file))
         return;
     walk->count++;

@@ -136,7 +136,7 @@ static void node_made(struct node *node)
     scrub->reading.due_ns = scrub->look_ns = first_due_ns(node);
     buffer_init(&scrub->joined, node->heap);
     scrub_file_name(&(struct scrub_file){.kind = FILE_JOINED}, name);
-    if (node->disk == NULL) /* the learner that executes a backup has none */
+    if (node->disk == NULL) /* the learner that executes a backup may have none */
         return;
     if (node_can(node)->keep_data && note_read(node->disk, name, 0, 0, &scrub->joined) != OK)
         buffer_free(&scrub->joined);

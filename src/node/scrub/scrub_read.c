@@ -15,6 +15,7 @@
 #include "storage/checkpoint_point.h"
 #include "storage/disk_memory.h"
 #include "storage/note.h"
+#include "storage/value_files.h"
 
 enum { AGAIN_MS = 20 };
 
@@ -34,6 +35,8 @@ void scrub_file_name(const struct scrub_file *file, char out[DISK_NAME_SIZE_MAX]
                                         [FILE_JOINED] = "joined"};
     if (file->kind == FILE_CHECKPOINT || file->kind == FILE_POINT)
         checkpoint_file_name(out, file->group, file->number);
+    else if (file->kind == FILE_VALUES)
+        value_name_print(out, (struct value_name){file->group, (uint32_t)file->number, file->start});
     else if (file->kind == FILE_SEGMENT)
         wal_segment_name(out, (uint32_t)file->number);
     else
@@ -47,7 +50,26 @@ static void list_file(struct node *node, enum file_kind kind, uint32_t group, ui
 {
     struct reading *reading = reading_of(node);
     (void)array_append(node->heap, &reading->files, &reading->file_count, &reading->file_capacity,
-                       (struct scrub_file){kind, group, number});
+                       (struct scrub_file){.kind = kind, .group = group, .number = number});
+}
+
+static void list_values(struct node *node, const struct value_files *values)
+{
+    struct reading *reading = reading_of(node);
+    for (struct value_file_status file = {0}; values != NULL && value_files_from(values, file.name.number + 1, &file);)
+        (void)array_append(node->heap, &reading->files, &reading->file_count, &reading->file_capacity,
+                           (struct scrub_file){FILE_VALUES, file.name.group, file.name.number, file.name.start});
+}
+
+/* 0 if it holds no values any more, or is known to be damaged. */
+static uint64_t bytes_of_values(const struct node *node, const struct scrub_file *file)
+{
+    const struct member *member = node_member_of(node, file->group);
+    struct value_file_status found;
+    bool is_used = member != NULL && member->values != NULL &&
+                   value_files_from(member->values, (uint32_t)file->number, &found) &&
+                   found.name.number == file->number && !found.is_condemned;
+    return is_used ? found.written_bytes : 0;
 }
 
 bool scrub_needs_checkpoint(const struct member *member, uint64_t index)
@@ -94,6 +116,7 @@ static void list_files(struct node *node)
             list_file(node, FILE_CHECKPOINT, member->spec->group, member->checkpoint_index);
         if (scrub_needs_checkpoint(member, member->checkpoint_head.base.index))
             list_file(node, FILE_CHECKPOINT, member->spec->group, member->checkpoint_head.base.index);
+        list_values(node, member->values);
     }
     if (node_point_is_in_file(node))
         list_file(node, FILE_POINT, CHECKPOINT_POINT_GROUP, CHECKPOINT_POINT_INDEX);
@@ -130,6 +153,8 @@ bool scrub_file_is_in_use(const struct node *node, const struct scrub_file *file
         return node_member_of(node, file->group) != NULL;
     case FILE_POINT:
         return node_point_is_in_file(node);
+    case FILE_VALUES:
+        return bytes_of_values(node, file) > 0;
     case FILE_SEGMENT:
         return wal_use_of(node->wal, (uint32_t)file->number) != WAL_USE_NONE;
     }
@@ -176,6 +201,8 @@ static void open_file(struct node *node)
         file_check_segment(&reading->check, node->wal, (uint32_t)file->number);
     if (result == OK && (file->kind == FILE_CHECKPOINT || file->kind == FILE_POINT))
         file_check_checkpoint(&reading->check, node->options->cluster, file->group, file->number);
+    if (result == OK && file->kind == FILE_VALUES)
+        file_check_values(&reading->check, name, bytes_of_values(node, file));
     if (result == OK && is_small(file)) {
         result = node->disk->size(node->disk, reading->handle, &size);
         reading->check = (struct file_check){.size = (size_t)size / DISK_ALIGNMENT * DISK_ALIGNMENT};

@@ -1,6 +1,6 @@
 /* Replacing a damaged file.
  *
- * All that a running node has on its disk it has in memory too, or has executed. So it needs no other node for this,
+ * Apart from cold values, all that a running node has on its disk it has in memory too, or has executed. So it needs no other node for this,
  * goes on serving, and a cluster of one is repaired like any other:
  *
  *   - A small file is written again.
@@ -8,6 +8,8 @@
  *   - A segment of the log is closed, and each group that has records in it, or before it, cuts its log behind them. The
  *     log then removes the file.
  *   - A spare segment is removed at once.
+ *   - A value file is removed once its values have left it, and a checkpoint is durable that does not list it. The
+ *     damaged values themselves are only at the other members (cold/cold_damage.c).
  *
  * A standby's point is the exception: it is a state of the past, which only that file has. It counts as unrepaired
  * until the standby has a later point, and removes the file as it always does.
@@ -20,7 +22,9 @@
 #include "node/directory/directory.h"
 #include "node/identity/identity.h"
 #include "node/scrub/scrub_internal.h"
+#include "node/scrub/scrub_values.h"
 #include "storage/note.h"
+#include "storage/value_keep.h"
 
 enum { AGAIN_MS = 250 };
 
@@ -84,6 +88,35 @@ static bool replace_checkpoint(struct node *node, const struct repair *repair)
     scrub_file_name(&repair->file, name);
     return member_starts_from(member, repair->file.number) || /* the new file has taken its name */
            node->disk->now(node->disk, &(struct disk_request){.op = DISK_REMOVE, .name = name}) == OK;
+}
+
+/* ---- value files ---- */
+
+static bool replace_values(struct node *node, const struct repair *repair)
+{
+    struct member *member = node_member_of(node, repair->file.group);
+    uint32_t number = (uint32_t)repair->file.number;
+    if (member == NULL || member->values == NULL)
+        return true;
+    member_wake(member);
+    if (value_files_condemn(member->values, number) || member->adopting.phase != ADOPT_NONE ||
+        member->checkpointing.writer != NULL)
+        return false;
+    if (value_keep_is_listed(member->values, member->checkpoint_index, number)) {
+        member->checkpoint_is_damaged = true;
+        member->cutting.asked |= member_may_save(member);
+        urge(member, repair);
+        return false;
+    }
+    if (!member->checkpoint_is_damaged && !member->kept.awaits_checkpoint &&
+        checkpoint_remove_others(node->disk, &member->checkpoint_head) == OK)
+        value_keep_sweep(member->values, false);
+    return true;
+}
+
+void scrub_values_are_damaged(struct node *node, struct value_name name)
+{
+    scrub_repair_begin(node, &(struct scrub_file){FILE_VALUES, name.group, name.number, name.start}, ERROR_CORRUPT);
 }
 
 /* ---- segments ---- */
@@ -152,6 +185,8 @@ static bool try_repair(struct node *node, const struct repair *repair)
         return !node_point_is_in_file(node);
     if (repair->file.kind == FILE_CHECKPOINT)
         return replace_checkpoint(node, repair);
+    if (repair->file.kind == FILE_VALUES)
+        return replace_values(node, repair);
     return repair->file.kind == FILE_SEGMENT ? replace_segment(node, repair) : rewrite(node, &repair->file) == OK;
 }
 
@@ -176,6 +211,7 @@ void scrub_repair_turn(struct node *node)
         scrub_report(node, SCRUB_REPAIRED, node->options->id, "node %u has %s %s", (unsigned)node->options->id,
                      repair.file.kind <= FILE_JOINED  ? "rewritten the file"
                      : repair.file.kind == FILE_POINT ? "no more use for the file"
+                     : repair.file.kind == FILE_VALUES ? "moved all values out of the file"
                      : is_spare                       ? "removed the spare segment"
                                                       : "written a checkpoint that replaces",
                      name);

@@ -113,8 +113,7 @@ static void *kv_create(struct heap *heap, const struct group_spec *spec)
     kv->heap = heap;
     kv->spec = spec;
     kv->pool = (struct item_pool){.heap = heap, .cold = &kv->cold};
-    kv->cold = (struct kv_cold){.heap = heap, .cache = &kv->memory.cache, .hash_key = spec->hash_key};
-    list_init(&kv->cold.bodies);
+    kv_cool_init(kv);
     buffer_init(&kv->read_keys, heap);
     buffer_init(&kv->notices, heap);
     if ((kv->vacancy = kv_table_vacancy(heap)) == NULL)

@@ -11,7 +11,7 @@
 #include "storage/identity.h"
 #include "storage/mirror/mirror_internal.h"
 #include "storage/note.h"
-#include "storage/value_files.h"
+#include "storage/value_format.h"
 #include "storage/wal_internal.h"
 
 enum {
@@ -243,8 +243,9 @@ static bool merge_checkpoint(const struct mirror_extent *extent, uint8_t *merged
 
 static bool merge_values(const struct mirror_extent *extent, uint8_t *merged)
 {
-    return take_whole(extent, merged, value_block_is_whole(extent->name, extent->offset, extent->copies[0]),
-                      value_block_is_whole(extent->name, extent->offset, extent->copies[1]));
+    uint32_t seed = value_seed(extent->name);
+    return take_whole(extent, merged, value_blocks_are_whole(seed, extent->offset, extent->copies[0], MIRROR_BLOCK),
+                      value_blocks_are_whole(seed, extent->offset, extent->copies[1], MIRROR_BLOCK));
 }
 
 /* ---- the log ---- */

@@ -3,6 +3,7 @@
 
 #include "base/heap_system.h"
 #include "host/real/host_node.h"
+#include "tools/backup/scratch.h"
 #include "tools/common/moving.h"
 
 static uint64_t former_command_bytes_max;
@@ -14,7 +15,8 @@ void reviver_set_command_limit(uint64_t command_bytes_max)
 
 static struct revival *create(const struct archive_base *base, uint64_t command_bytes_max)
 {
-    const struct revival_memory memory = {host_make_heap, heap_destroy_system, command_bytes_max};
+    const struct revival_memory memory = {host_make_heap, heap_destroy_system, command_bytes_max, scratch_disk(),
+                                          scratch_cache()};
     struct revival *revival = revival_create(base, &memory);
     moving_require_memory(revival != NULL);
     return revival;

@@ -8,7 +8,7 @@ static struct connection *client;
 
 static jmp_buf landing;
 
-static void halt(void *)
+static void halt(void *, const char *)
 {
     longjmp(landing, 1);
 }

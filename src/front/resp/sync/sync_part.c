@@ -10,6 +10,7 @@
 #include "front/resp/core/front_text.h"
 #include "node/backup/node_backup.h"
 #include "node/capabilities.h"
+#include "node/node_cold.h"
 #include "service/kv/dump/rdb_checkpoint.h"
 
 static const int64_t LOOK_NS = NS_PER_MS;
@@ -142,11 +143,12 @@ static const char *convert_piece(struct front *front, struct snapshot *snapshot)
     enum rdb_conversion_result result = CONVERSION_GOES_ON;
     int error = snapshot->index == 0 ? OK
                                      : node_backup_state(front->node, 0, snapshot->index, snapshot->offset, &piece);
-    bool is_last = snapshot->index == 0;
+    bool is_last = snapshot->index == 0, is_annexed = false;
     if (error == OK && !is_last) {
         struct span bytes = span_from(buffer_span(&piece), STATE_PIECE_HEAD_SIZE);
         uint64_t size = load_u64(piece.data), tables_size = load_u64(piece.data + 8);
-        if (snapshot->offset >= tables_size)
+        is_annexed = snapshot->offset == tables_size && bytes.size >= 4 && load_u32(bytes.data) == ANNEX_MAGIC;
+        if (snapshot->offset >= tables_size && !is_annexed)
             result = rdb_conversion_next(snapshot->conversion, bytes);
         snapshot->offset = snapshot->offset < tables_size ? tables_size : snapshot->offset + bytes.size;
         is_last = snapshot->offset == size;
@@ -155,6 +157,8 @@ static const char *convert_piece(struct front *front, struct snapshot *snapshot)
     snapshot->read_ns = front->now_ns;
     if (error != OK)
         return error == ERROR_NO_MEMORY ? ERROR_NO_ROOM : "-TRYAGAIN the node's checkpoint cannot be read any more\r\n";
+    if (is_annexed)
+        return "-ERR SYNC saves only data that fits into the memory; use `lockstep export`\r\n";
     if (is_last && result == CONVERSION_GOES_ON) {
         result = rdb_conversion_end(snapshot->conversion);
         rdb_conversion_free(snapshot->conversion);

@@ -24,6 +24,7 @@
 #include "base/panic.h"
 #include "service/kv/store/kv_base_rows.h"
 #include "service/kv/kv_rules.h"
+#include "service/kv/record/kv_places.h"
 #include "service/kv/record/kv_record_head.h"
 #include "service/kv/transfer/transfer_outflow.h"
 
@@ -40,6 +41,7 @@ void kv_checkpoint_begin(void *self)
     kv->checkpoint = (struct kv_checkpoint){
         .running = true,
         .typed = kv->typed,
+        .has_places = kv->typed && kv->memory.cache.writes_places,
         .early.heap = kv->heap,
         .gone.heap = kv->heap,
         .index = kv->index,
@@ -158,7 +160,7 @@ static void begin_row(struct kv *kv, struct database *database, struct span key,
 static void write_or_begin_row(struct kv *kv, struct database *database, const struct entry *entry, struct buffer *out)
 {
     const struct kv_record_value value = {.row = entry_items_view(kv, entry)};
-    if (!items_is_tree(&value.row) &&
+    if (!items_is_tree(&value.row) && !(kv->checkpoint.has_places && items_residence_at(&value.row, 0).value != NULL) &&
         kv_record_write_piece(&value, RECORD_FORM, &kv->checkpoint.at, UINT64_MAX, STRING_PIECE_BYTES, out))
         kv->checkpoint.at.rank = 0;
     else
@@ -171,6 +173,8 @@ static bool write_entry(struct kv *kv, struct database *database, const struct e
     const uint32_t use = use_at_beginning(database, entry);
     if (checkpoint->is_increment && !buffer_append(out, &(uint8_t){CHANGES_ENTRY}, 1))
         return false;
+    if (checkpoint->has_places && entry_is_stub(entry))
+        return kv_place_write_string(kv, entry, use, out);
     struct kv_record record = kv_record_of(kv, entry, checkpoint->typed ? RECORD_FORM : RECORD_FORM_OF_STRINGS);
     const bool in_pieces = record.value.bytes.size > STRING_PIECE_BYTES;
     record.use = use;
@@ -235,10 +239,28 @@ static bool write_run(struct kv *kv, struct items_block block, struct buffer *ou
     return true;
 }
 
-/* Decides how the items from the rank on are written. A row that has no labels counts as one block. */
+/* A block that goes cold after it has been begun is read back. */
+static bool begin_block_with_place(struct kv *kv, struct buffer *out)
+{
+    struct kv_checkpoint *checkpoint = &kv->checkpoint;
+    const uint64_t end = items_residence_at(&checkpoint->value.row, checkpoint->at.rank).end;
+    struct items_stub stub;
+    if (items_stub_at(&checkpoint->value.row, checkpoint->at.rank, &stub) && stub.rank == checkpoint->at.rank &&
+        checkpoint->at.offset == 0) {
+        if (!kv_place_write_block(kv, &stub, out))
+            return false;
+        checkpoint->at.rank = end;
+    }
+    checkpoint->block_end = end;
+    return true;
+}
+
+/* Decides how the items from the rank on are written. A row that has neither labels nor places counts as one block. */
 static bool begin_block(struct kv *kv, struct buffer *out)
 {
     struct kv_checkpoint *checkpoint = &kv->checkpoint;
+    if (checkpoint->has_places)
+        return begin_block_with_place(kv, out);
     if (checkpoint->in_base.count == 0) {
         checkpoint->block_end = items_count(&checkpoint->value.row);
         return true;

@@ -12,7 +12,7 @@ struct kv_checkpoint {
     bool running;
     bool begun, database_begun; /* the header has been written */
     bool typed;
-    bool is_base, is_increment, range_begun;
+    bool is_base, is_increment, has_places, range_begun;
     uint64_t index; /* entries of versions up to this belong to it */
     int64_t now_ns, busy_until_ns;
     uint64_t changes; /* of the figures, that it holds */
@@ -50,6 +50,7 @@ struct kv_restore {
     struct entry *entry;               /* being filled */
     int64_t deadline_ms;               /* its deadline */
     struct items row;                  /* its items */
+    uint64_t cooled_rank;              /* up to which their leaves have gone cold, if the memory was short */
     struct buffer item;
     struct buffer runs;      /* of its items that are in the base, each a struct base_run */
     size_t runs_done;        /* bytes of them that have been filled */
@@ -105,6 +106,8 @@ struct service_slice kv_slice(void *self, struct service_place from, uint64_t by
  *
  * From LEVEL_WATCH_ABSENT on, the number of format 2 or 3 may have the bit CHECKPOINT_HAS_GONE. Then what is remembered
  * of removed keys (kv_gone.h) follows the header.
+ *
+ * In format 2, a cold value may have its place instead of its bytes (kv_places.h).
  *
  * The gap and the base follow an increment (contract/service.h). A service that wraps this one may have put u32 magic,
  * u32 size and so many bytes in front of the base's header. */

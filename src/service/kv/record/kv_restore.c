@@ -11,6 +11,7 @@
  * refers to runs of items in the base is *unfinished*: it waits outside the store until the base's entry of that key
  * comes, and those items are then inserted between its own. */
 #include "service/kv/limits/kv_bound.h"
+#include "service/kv/record/kv_places.h"
 #include "service/kv/record/kv_record_head.h"
 #include "service/kv/lock/kv_lock.h"
 #include "service/kv/shard/kv_shard.h"
@@ -195,9 +196,37 @@ static bool take_run(struct kv *kv)
     return buffer_append(&restore->runs, &run, sizeof run) && next_item(kv);
 }
 
+/* Gathers so many bytes in `item`. */
+static bool wait_for_item(struct kv *kv, uint64_t size, bool (*take)(struct kv *kv))
+{
+    buffer_clear(&kv->restore.item);
+    uint8_t *to = size <= INT32_MAX ? buffer_grow(&kv->restore.item, (size_t)size) : NULL;
+    return to != NULL && wait_for(kv, to, size, take);
+}
+
+static bool take_placed_block(struct kv *kv)
+{
+    struct kv_restore *restore = &kv->restore;
+    uint64_t before = items_count(&restore->row);
+    if (!kv_store_has_room(kv, ITEM_ROOM) || !kv_place_read_block(buffer_span(&restore->item), &restore->row))
+        return false;
+    uint64_t more = items_count(&restore->row) - before - 1;
+    if (more > restore->items)
+        return false;
+    restore->items -= more;
+    return next_item(kv);
+}
+
+static bool may_have_places(const struct kv *kv)
+{
+    return kv->typed && kv->restore.stage == RESTORE_WHOLE && kv->restore.hand_over == NULL;
+}
+
 static bool take_item_head(struct kv *kv)
 {
     struct kv_restore *restore = &kv->restore;
+    if (load_u32(restore->head) == PLACED_BLOCK)
+        return may_have_places(kv) && wait_for_item(kv, load_u32(restore->head + 4), take_placed_block);
     uint64_t size = kv_record_item_size(restore->head) - RECORD_ITEM_HEAD_SIZE;
     if (restore->stage == RESTORE_INCREMENT && load_u32(restore->head) == CHECKPOINT_RUN)
         return wait_for(kv, restore->head + RECORD_ITEM_HEAD_SIZE, CHECKPOINT_RUN_SIZE - RECORD_ITEM_HEAD_SIZE,
@@ -222,6 +251,7 @@ static bool take_entry(struct kv *kv)
 {
     struct kv_restore *restore = &kv->restore;
     bool string = restore->entry->type == TYPE_STRING;
+    restore->cooled_rank = 0;
     restore->items = string ? 0 : load_u64(entry_string_bytes(kv, restore->entry));
     return (string || restore->items > 0) && next_item(kv);
 }
@@ -274,14 +304,24 @@ static bool take_base_key(struct kv *kv)
 
 /* ---- entries and databases ---- */
 
+static bool take_placed_string(struct kv *kv)
+{
+    struct kv_restore *restore = &kv->restore;
+    restore->entry = kv_place_read_string(kv, restore->head, buffer_span(&restore->item));
+    return restore->entry != NULL && take_entry(kv);
+}
+
 static bool take_entry_head(struct kv *kv)
 {
     struct kv_restore *restore = &kv->restore;
     struct kv_record record;
+    bool has_place = may_have_places(kv) && kv_place_take_mark(restore->head);
     if (!kv_record_read_head(restore->head, form_of(kv), &record) || record.version > kv->index)
         return false;
     size_t key_size = record.key.size, value_size = record.value_size;
     restore->deadline_ms = record.deadline_ms;
+    if (has_place)
+        return wait_for_item(kv, (uint64_t)key_size + PLACE_SIZE, take_placed_string);
     if (restore->db == KV_ALL_DATABASES)
         return wait_for(kv, NULL, key_size, pass_value);
     free_former(kv, value_size > FREED_PIECE ? value_size : 0); /* its block is taken before its bytes come */
@@ -474,6 +514,8 @@ void kv_restore_close(struct kv *kv)
         items_clear(&kv->databases[db]->base_rows);
     }
     *restore = (struct kv_restore){0};
+    kv->cold.is_loading = kv->memory.cache.reclaims = false;
+    kv->cold.cooling = (struct cooling){0};
 }
 
 void kv_restore_begin(void *self)

@@ -20,7 +20,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
+#include "base/buffer.h"
 #include "base/heap.h"
 
 /* What was done with rows (kv_meter.h). It follows from the calls and from the rows' items, never from their shape. */
@@ -148,6 +148,21 @@ struct items_residence items_residence_at(const struct items *items, uint64_t ra
 struct cold_value *items_cold_value_of(const struct items *items, const struct item_key *key);
 /* Makes that block cold, also for the rows that share its parent. The row must not lodge. False: there is no room. */
 bool items_cool(struct items *items, uint64_t rank);
+
+/* All that stays in memory of a cold block. */
+struct items_stub {
+    struct cold_value *value;
+    uint64_t rank; /* of its first item */
+    uint16_t count;
+    struct span key_start; /* of that item */
+};
+/* Of the block that has the item of a rank. False: it has no place. */
+bool items_stub_at(const struct items *items, uint64_t rank, struct items_stub *out);
+/* Appends such a block from a checkpoint, and claims its value (kv_cold.h). False: it is malformed, or that fails. */
+bool items_append_stub(struct items *items, const struct items_stub *stub);
+/* Appends the bytes that those items would have as one cold block, if that would have this hash. It counts as no work.
+ * False: it would not, or an item is damaged. */
+bool items_lend(const struct items *items, uint64_t rank, uint64_t count, uint64_t hash, struct buffer *out);
 
 /* Stands between two items. A step costs O(1). */
 struct items_cursor {

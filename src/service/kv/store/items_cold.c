@@ -98,3 +98,59 @@ bool items_cool(struct items *items, uint64_t rank)
     items_clear(&(struct items){items->pool, leaf});
     return true;
 }
+
+/* ---- stubs in checkpoints ---- */
+
+bool items_stub_at(const struct items *items, uint64_t rank, struct items_stub *out)
+{
+    uint64_t within = rank;
+    struct item_node *root = items->root, *leaf = *link_at(&root, &within);
+    if (leaf->is_stub)
+        *out = (struct items_stub){&as_stub(leaf)->value, rank - within, leaf->count, first_key(leaf)};
+    return leaf->is_stub;
+}
+
+bool items_append_stub(struct items *items, const struct items_stub *from)
+{
+    struct kv_cold *cold = items->pool->cold;
+    size_t before_items = sizeof(struct item_leaf) + from->count * sizeof(uint16_t);
+    bool is_sane = from->count > 0 && from->value->size >= before_items + from->count &&
+                   from->key_start.size <= KEY_START_MAX && from->value->hash < PRIME;
+    struct item_stub *stub = is_sane ? heap_alloc(cold->heap, sizeof *stub + from->key_start.size) : nullptr;
+    if (stub == nullptr)
+        return false;
+    *stub = (struct item_stub){.key_size = (uint8_t)from->key_start.size, .cold = cold, .value = *from->value};
+    if (!cold_claim(cold, &stub->value)) {
+        heap_free(cold->heap, stub);
+        return false;
+    }
+    memcpy(stub->key, from->key_start.data, from->key_start.size);
+    const struct item_leaf head = {{.users = 1, .count = from->count, .is_stub = true},
+                                   .size = (uint32_t)(from->value->size - before_items)};
+    items_append_leaf(items, memcpy(stub, &head, sizeof head));
+    return true;
+}
+
+/* ---- for a member whose leaf is damaged ---- */
+
+bool items_lend(const struct items *items, uint64_t rank, uint64_t count, uint64_t hash, struct buffer *out)
+{
+    struct item_pool *pool = items->pool;
+    if (count == 0 || count > items_count(items) || rank > items_count(items) - count)
+        return false;
+    for (struct items_residence at = {.end = rank}; at.end < rank + count;) {
+        at = items_residence_at(items, at.end);
+        if (at.value != nullptr && !cold_try_warm(pool->cold, at.value))
+            return false;
+    }
+    const struct item_usage usage = pool->usage;
+    struct items block = {.pool = pool};
+    struct items_cursor cursor = items_from(items, rank);
+    for (struct item item; cursor.rank < rank + count && !items_is_tree(&block) && items_next(&cursor, &item);)
+        items_insert(&block, items_count(&block), &(struct item_key){.tail = item.key}, item.value);
+    bool is_lent = !items_is_tree(&block) && digest_of(block.root, pool->cold->hash_key) == hash &&
+                   buffer_append(out, block.root, sizeof(struct item_leaf) + (size_t)bytes_below(block.root));
+    items_clear(&block);
+    pool->usage = usage;
+    return is_lent;
+}

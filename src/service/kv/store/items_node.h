@@ -10,7 +10,8 @@
  *
  * A leaf that has gone cold (kv_cold.h) is replaced by a *stub*, in the one parent through which it was reached. The
  * stub has the same head, and all that a parent needs to know of a child. So only a look at the items needs the disk.
- * Rows that are in memory pay nothing for this but the test of a bit.
+ * Rows that are in memory pay nothing for this but the test of a bit. A value file has the leaf as it is in memory,
+ * without its label, so that layout is a stored format: u32 and u8 that mean nothing stand for `users` and the marks.
  *
  * A search should not visit the children that it passes over, since each visit misses the cache. So a branch has eight
  * bytes of each child's first key. Where those keys all begin alike, as paths do, it stores that *stem* once, and the
@@ -75,6 +76,11 @@ static inline struct item_stub *as_stub(const struct item_node *node)
 {
     return (struct item_stub *)(uintptr_t)node;
 }
+
+static_assert(offsetof(struct item_leaf, offsets) == 12 && __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__);
+
+/* Makes a leaf or a stub the last of the row, without reading any other. */
+void items_append_leaf(struct items *items, struct item_node *leaf);
 
 const struct item_node *stub_fetch(const struct item_node *stub);
 

@@ -182,6 +182,7 @@ struct fresh {
     const struct item_key *key;
     struct span value;
     size_t size;
+    struct item_node *leaf; /* instead of those three: a whole leaf, which is to be the last */
 };
 
 static uint8_t *put(uint8_t *at, struct span bytes)
@@ -205,14 +206,21 @@ static struct item_node *leaf_put(struct item_pool *pool, struct item_node *node
     return &leaf->node;
 }
 
+static bool can_be_read(const struct item_node *leaf)
+{
+    return !leaf->is_stub || !as_stub(leaf)->cold->is_loading;
+}
+
 static bool leaf_takes(const struct item_node *node, const struct fresh *item)
 {
-    return node == NULL || bytes_below(node) + sizeof(uint16_t) + item->size <= LEAF_BYTES;
+    return node == NULL || (bytes_below(node) + sizeof(uint16_t) + item->size <= LEAF_BYTES && can_be_read(node));
 }
 
 /* A full leaf is cut where the item lands: so a row that grows at one place leaves full leaves behind. */
 static struct pieces leaf_insert(struct item_pool *pool, struct item_node *node, size_t place, const struct fresh *item)
 {
+    if (item->leaf != NULL)
+        return (struct pieces){2, {node, item->leaf}};
     if (leaf_takes(node, item))
         return (struct pieces){1, {leaf_put(pool, node, place, item)}};
     if (place == 0)
@@ -293,7 +301,8 @@ static bool join(struct item_pool *pool, struct item_branch *branch, size_t plac
         if (pair[0].bytes + pair[1].bytes > LEAF_BYTES * 7 / 8)
             return false;
         /* Only a tiny leaf is worth a read of the disk. */
-        if (smaller(pair[0].bytes, pair[1].bytes) > LEAF_BYTES / 8 && (low->is_stub || high->is_stub))
+        if ((low->is_stub || high->is_stub) &&
+            (smaller(pair[0].bytes, pair[1].bytes) > LEAF_BYTES / 8 || !can_be_read(low) || !can_be_read(high)))
             return false;
         low = leaf_append(pool, low, high, 0);
     } else {
@@ -363,7 +372,7 @@ static struct pieces insert(struct item_pool *pool, struct item_node *node, uint
     if (rank == 0 && place > 0)
         rank = branch->children[--place].count; /* sections grow at their ends */
     struct pieces below = insert(pool, branch->children[place].node, rank, item);
-    if (below.count == 1 && rank > 0) { /* the child's first key stays, and need not be fetched */
+    if (below.count == 1 && rank > 0 && item->leaf == NULL) { /* the child's first key stays, and need not be fetched */
         struct item_child *child = &branch->children[place];
         uint64_t bytes = sizeof(uint16_t) + item->size;
         *child = (struct item_child){below.nodes[0], child->count + 1, child->bytes + bytes, child->prefix};
@@ -383,6 +392,26 @@ static struct pieces insert(struct item_pool *pool, struct item_node *node, uint
     return (struct pieces){2, {&branch->node, &high->node}};
 }
 
+static inline void insert_at_root(struct items *items, uint64_t rank, const struct fresh *item)
+{
+    struct pieces top = insert(items->pool, items->root, rank, item);
+    items->root = top.nodes[0];
+    if (top.count == 1)
+        return;
+    struct item_branch *root = branch_create(items->pool, items->root->height + 1u);
+    branch_splice(root, 0, 0, top.nodes, top.count);
+    branch_fit(root);
+    items->root = &root->node;
+}
+
+void items_append_leaf(struct items *items, struct item_node *leaf)
+{
+    if (items->root == NULL)
+        items->root = leaf;
+    else
+        insert_at_root(items, count_below(items->root), &(struct fresh){.leaf = leaf});
+}
+
 void items_insert(struct items *items, uint64_t rank, const struct item_key *key, struct span value)
 {
     static const struct item_key empty = {0};
@@ -399,14 +428,7 @@ void items_insert(struct items *items, uint64_t rank, const struct item_key *key
         end_replace(items->root, last, end, leaf_put(items->pool, end->node, last ? end->count : 0, &item));
         return;
     }
-    struct pieces top = insert(items->pool, items->root, rank, &item);
-    items->root = top.nodes[0];
-    if (top.count == 1)
-        return;
-    struct item_branch *root = branch_create(items->pool, items->root->height + 1u);
-    branch_splice(root, 0, 0, top.nodes, top.count);
-    branch_fit(root);
-    items->root = &root->node;
+    insert_at_root(items, rank, &item);
 }
 
 /* NULL: nothing is left. */

@@ -39,11 +39,17 @@ struct kv_cold {
     const uint64_t *hash_key;
     struct link bodies; /* the next to be dropped comes first */
     uint64_t body_bytes;
+    /* Checkpoints and transfers take a large value in pieces, so the last one that was read stays for a while. */
+    struct cold_body *large;
+    uint32_t large_idle_calls;
+    bool is_loading; /* places have been claimed that cannot be read yet */
     struct cooling cooling;
 };
 
 /* Gives the bytes a place. False: the door has no room. The value must not move while it is warm. */
 bool cold_begin(struct kv_cold *cold, struct cold_value *value, struct span bytes);
+/* The same for the place, size and hash that a checkpoint has. False: the loading fails. */
+bool cold_claim(struct kv_cold *cold, struct cold_value *value);
 void cold_end(struct kv_cold *cold, struct cold_value *value);
 
 /* A cold string in a block of its own, with one user. NULL: the heap or the door has no room. */
@@ -53,12 +59,18 @@ void cold_release(struct kv_cold *cold, struct cold_value *value);
 /* They are aligned as a leaf needs it. */
 struct span cold_bytes(struct kv_cold *cold, struct cold_value *value);
 
+/* Makes it warm, for a reader who can do without it. False: it is damaged. */
+bool cold_try_warm(struct kv_cold *cold, struct cold_value *value);
+
 /* For the one reader that needs the bytes beyond a delivery. They stay until cold_let_go, whatever happens to keys. */
 struct span cold_hold(struct kv_cold *cold, struct cold_value *value);
 void cold_let_go(struct kv_cold *cold, struct cold_value *value);
 
-/* Gives it a new place. False: the door has no room. */
-bool cold_move(struct kv_cold *cold, struct cold_value *value);
+/* Gives it a new place. */
+enum cold_moved { COLD_MOVED, COLD_LACKS_ROOM, COLD_IS_DAMAGED };
+enum cold_moved cold_move(struct kv_cold *cold, struct cold_value *value);
+/* Once in each call of kv_cool. */
+void cold_age(struct kv_cold *cold);
 /* Drops the oldest body, unless that has been read since it was last spared. False: there is none. */
 bool cold_drop_body(struct kv_cold *cold);
 

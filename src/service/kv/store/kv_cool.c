@@ -7,13 +7,12 @@
  *
  * The same pass moves the values whose places are leaving. It misses those that only a checkpoint or the garbage has,
  * which soon go anyway. It also misses those whose keys or ranks move behind it, and these keep their files until the
- * node asks for another such pass. */
+ * node asks for another such pass. Those that cannot be read are asked of other members (kv_lend.h). */
+#include "service/kv/store/kv_lend.h"
 #include "service/kv/store/kv_store_inside.h"
 
 enum { PIECE_ENTRIES = 256, ENTRIES_A_MOVE = 16, PIECE_BODIES = 1024 }; /* of one call */
 enum { PASS_SHARE = 64 }; /* of the values or the heap that must have changed for a new pass */
-/* Checkpoints and transfers take an item in pieces, and might have to read all of it again for each. */
-enum { LEAF_BYTES_MAX = 1 << 20 };
 
 static bool is_crowded(const struct kv *kv)
 {
@@ -94,9 +93,7 @@ static bool may_cool(const struct kv *kv, const struct entry *entry, uint64_t by
     const struct items row = entry_items_view(kv, entry);
     if (bytes < kv->memory.cache.value_bytes_min || (entry->version > kv->cold.cooling.index && !items_is_tree(&row)))
         return false;
-    if (entry->type != TYPE_STRING)
-        return bytes <= LEAF_BYTES_MAX;
-    return kv->checkpoint.value.bytes.size == 0 || kv->checkpoint.value.bytes.data != entry_value(entry).data;
+    return entry->type != TYPE_STRING || kv->checkpoint.value.bytes.size == 0 || kv->checkpoint.value.bytes.data != entry_value(entry).data;
 }
 
 /* ---- the pass ---- */
@@ -113,7 +110,10 @@ static enum progress visit(struct kv *kv, struct database *database, struct entr
         if (!pass->reclaims || !door->is_leaving(door->context, at.value->place))
             return IS_DONE;
         *entries_left -= ENTRIES_A_MOVE;
-        return cold_move(&kv->cold, at.value) ? IS_DONE : MUST_WAIT;
+        enum cold_moved moved = cold_move(&kv->cold, at.value);
+        if (moved == COLD_IS_DAMAGED)
+            kv_lack(kv, pass->db, entry, pass->rank);
+        return moved == COLD_LACKS_ROOM ? MUST_WAIT : IS_DONE;
     }
     if (pass->db == KV_OWN || !may_cool(kv, entry, at.bytes))
         return IS_DONE;
@@ -195,17 +195,62 @@ static bool drop_bodies(struct kv *kv, uint64_t kept_bytes)
     return true;
 }
 
+/* The row that is being loaded may be larger than the memory. Its last leaf still grows. True: there is more to do. */
+static bool cool_loaded_row(struct kv *kv)
+{
+    struct kv_restore *restore = &kv->restore;
+    for (int left = PIECE_ENTRIES; left > 0; left--) {
+        if (!is_crowded(kv) || restore->cooled_rank >= items_count(&restore->row))
+            return false;
+        struct items_residence at = items_residence_at(&restore->row, restore->cooled_rank);
+        bool stays = at.value != nullptr || at.bytes < kv->memory.cache.value_bytes_min;
+        if (at.end == items_count(&restore->row) || (!stays && !items_cool(&restore->row, restore->cooled_rank)))
+            return false;
+        restore->cooled_rank = at.end;
+    }
+    return true;
+}
+
 bool kv_cool(struct kv *kv)
 {
     invariant(!kv->undo.running && kv->overlay == nullptr, "KV-COLD values leave the memory between deliveries");
     const struct service_cache *cache = &kv->memory.cache;
     struct cooling *pass = &kv->cold.cooling;
-    if (kv->restore.running)
-        return false;
-    if (drop_bodies(kv, cache->heap_bytes / 2))
+    invariant(!kv->restore.running || !cache->reclaims, "KV-COLD no place leaves while a checkpoint is loaded");
+    cold_age(&kv->cold);
+    if (drop_bodies(kv, cache->heap_bytes / 2) || (kv->restore.running && cool_loaded_row(kv)))
         return true;
     if ((cache->reclaims && !pass->reclaims) || (!pass->running && is_crowded(kv) && may_find_more(kv)))
         *pass = (struct cooling){.running = true, .reclaims = cache->reclaims, .index = kv->index};
     enum progress progress = pass->running && (pass->reclaims || is_crowded(kv)) ? go_on(kv) : MUST_WAIT;
     return progress != MUST_WAIT || drop_bodies(kv, 0);
+}
+
+static bool cool_for_node(void *self)
+{
+    return kv_cool(self);
+}
+
+static bool is_updating(const void *self)
+{
+    return ((const struct kv *)self)->gone.listens;
+}
+
+void kv_cool_init(struct kv *kv)
+{
+    kv->cold = (struct kv_cold){.heap = kv->heap, .cache = &kv->memory.cache, .hash_key = kv->spec->hash_key};
+    list_init(&kv->cold.bodies);
+    kv->memory.cache.keeper = (struct cold_keeper){kv, cool_for_node, kv_lend, is_updating};
+}
+
+struct entry *kv_store_claim(struct kv *kv, struct span key, struct cold_value claimed, int64_t deadline_ms)
+{
+    struct cold_value *value = heap_alloc(kv->heap, sizeof *value);
+    if (value == nullptr || !cold_claim(&kv->cold, memcpy(value, &claimed, sizeof claimed))) {
+        heap_free(kv->heap, value);
+        return nullptr;
+    }
+    struct entry *stub = kv_store_stub(kv, key, value, deadline_ms);
+    cold_release(&kv->cold, value);
+    return stub;
 }

@@ -141,6 +141,10 @@ bool kv_compact(struct kv *kv);
 /* --- kv_cool.c: the same for values that are to leave the memory, or their places. It needs a door. --- */
 
 bool kv_cool(struct kv *kv);
+/* When the service is created. */
+void kv_cool_init(struct kv *kv);
+/* A stub for a value of a checkpoint (cold_claim), like a block of kv_store_block. NULL: the loading fails. */
+struct entry *kv_store_claim(struct kv *kv, struct span key, struct cold_value claimed, int64_t deadline_ms);
 
 /* --- kv_undo.c: all or nothing. Commands use kv_undo_begin and kv_undo_end (kv_watchers.h). --- */
 

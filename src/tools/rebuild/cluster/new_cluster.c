@@ -20,6 +20,7 @@
 #include "service/directory/directory_shards.h"
 #include "service/names/names.h"
 #include "service/registry.h"
+#include "tools/backup/scratch.h"
 #include "tools/rebuild/cluster/partial_report.h"
 #include "tools/rebuild/cluster/settlement.h"
 #include "tools/up/up_data.h"
@@ -98,6 +99,7 @@ void new_cluster_begin(const struct new_cluster_wish *wish)
     if (mkdir(unfinished, 0700) != 0)
         moving_fail("cannot make %s: %s", unfinished, strerror(errno));
     atexit(remove_unfinished);
+    scratch_set_directory(unfinished);
     signal(SIGXFSZ, SIG_IGN);
     char mark[PATH_MAX];
     join_path(mark, wish->data, UP_UNFINISHED_MARK);

@@ -17,6 +17,7 @@
 #include "node/node_members.h"
 #include "protocol/registry.h"
 #include "storage/mirror/mirror.h"
+#include "tools/backup/scratch.h"
 #include "tools/rebuild/cluster/new_cluster.h"
 #include "tools/rebuild/sources/copies.h"
 #include "tools/rebuild/sources/predecessor.h"
@@ -132,6 +133,7 @@ static void describe(struct survivor *survivor, const struct stopped_nodes *surv
         survivor->spec.tuning.command_bytes_max = survivors->command_bytes_max;
     host_node_options(&survivor->options, &survivor->spec, identity->tag, identity->name, disk, survivor->peers);
     survivor->options.last_resort = survivors->last_resort;
+    survivor->options.cache = scratch_cache();
 }
 
 static void require_listed(const struct survivor *survivor, const struct former_nodes *former, uint32_t node)
