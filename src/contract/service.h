@@ -150,6 +150,7 @@ enum { SERVICE_FORESEEN = 64 };
 struct service_place {
     uint32_t table;
     uint64_t position, offset;
+    bool by_hashes; /* from LEVEL_PLACES on: the digest is one that needs few cold values */
 };
 
 /* A part of the state, from some place on. */
@@ -157,6 +158,7 @@ struct service_slice {
     uint64_t digest;
     uint64_t bytes; /* that it has cost to look at */
     bool is_last;
+    bool is_unknown;           /* since a cold value is damaged; the rest means nothing then */
     struct service_place next; /* where the next slice begins, unless this is the last */
 };
 

@@ -24,7 +24,8 @@
  *
  * ANNEX. A whole checkpoint that has places of cold values has a head of version 3. Its content is its own frames, all
  * of them full, followed by the frames of the value files that it lists (value_format.h). So a start reads only the
- * file itself, and a peer or a backup gets the values without knowing of this. The list has the hashes of those frames.
+ * file itself, and a backup gets the values without knowing of this. The list has the hashes of those frames. A peer
+ * stores the value files as such again (checkpoint_copy.h).
  *
  * ORIGIN. Only the node that writes a file knows whether its content came from a peer: the content is the same bytes
  * then, and may even be the node's own from before its disk was lost. 1: taken here; 2: adopted; 0: not told, as builds

@@ -16,7 +16,7 @@
 #include "base/heap.h"
 #include "base/sha256.h"
 #include "contract/event.h"
-#include "storage/disk.h"
+#include "storage/value_format.h"
 
 struct checkpoint_head {
     uint32_t group;
@@ -104,6 +104,17 @@ size_t checkpoint_filling(uint64_t size);
 void checkpoint_add_annex(struct checkpoint_writer *writer, uint64_t list_at, struct span list);
 enum { CHECKPOINT_FRAME_CONTENT = 65520 };
 
+/* A writer whose head has an annex from the beginning copies a peer's checkpoint, and stores the value files as such.
+ * It wants only what the directory lacks of them, in whole frames, and is to be stepped while it looks for that. */
+struct checkpoint_range {
+    uint64_t offset, end;
+};
+/* The content that is to be added next. It is empty while the writer looks, and at the content's end when all is there.
+ */
+struct checkpoint_range checkpoint_wanted(const struct checkpoint_writer *writer);
+/* The list, once all content before the annex has been added. */
+struct span checkpoint_list(const struct checkpoint_writer *writer);
+
 /* ---- reading one ---- */
 /* Finds the youngest valid checkpoint of the group and removes leftovers (temporary files, old ones). 0,
  * ERROR_NOT_FOUND (there is none), ERROR_CORRUPT (files are there but none is valid), ERROR_WRONG_CLUSTER,
@@ -132,8 +143,8 @@ int checkpoint_open(struct checkpoint_reader **out, struct heap *heap, struct di
 /* `*bytes` stays valid until the next call; at most `size` (≤ 1 MiB) bytes, fewer at the end. Verifies the CRC of every
  * block it touches: ERROR_CORRUPT. */
 int checkpoint_read(struct checkpoint_reader *reader, uint64_t offset, size_t size, struct span *bytes);
-/* The number of the value file in which a read has failed, or 0. */
-uint32_t checkpoint_damaged_values(const struct checkpoint_reader *reader);
+/* The value file in which a read has failed. Its serial is 0 if there is none. */
+struct value_name checkpoint_damaged_values(const struct checkpoint_reader *reader);
 void checkpoint_reader_free(struct checkpoint_reader *reader);
 /* Appends the list of its value files, whether those are there or not. Errors as of checkpoint_open. */
 int checkpoint_read_list(struct disk *disk, uint32_t group, uint64_t index, struct buffer *out);

@@ -8,7 +8,6 @@
 #include "base/hash.h"
 #include "base/sorted.h"
 #include "storage/checkpoint_internal.h"
-#include "storage/value_format.h"
 
 static_assert((int)VALUE_FRAME_BYTES == FRAME_SIZE &&
                   VALUE_FRAME_BYTES / DISK_ALIGNMENT * VALUE_BLOCK_CONTENT <= FRAME_CONTENT,
@@ -18,8 +17,8 @@ static int open_file(struct annex *annex, struct disk *disk, uint32_t group, con
                      uint64_t first_frame)
 {
     char name[DISK_NAME_SIZE_MAX];
-    value_name_print(name, (struct value_name){group, listed->number, listed->start});
-    struct annexed_file file = {listed->number, listed->size, .seed = value_seed(name), .first_frame = first_frame};
+    value_name_print(name, value_name_of(group, listed));
+    struct annexed_file file = {value_name_of(group, listed), listed->size, .seed = value_seed(name), .first_frame = first_frame};
     uint64_t size = 0;
     int result = disk->open(disk, name, false, &file.handle);
     if (result == OK) {
@@ -28,7 +27,7 @@ static int open_file(struct annex *annex, struct disk *disk, uint32_t group, con
     }
     if (result != ERROR_NOT_FOUND && (result != OK || size >= listed->size))
         return result;
-    memcpy(annex->missing, name, sizeof name);
+    annex->damaged = file.name;
     return ERROR_CORRUPT;
 }
 
@@ -66,7 +65,7 @@ int annex_read(struct annex *annex, struct disk *disk, uint64_t frame, uint8_t *
     if (result == ERROR_INVALID || (result == OK && !value_blocks_are_whole(file->seed, offset, scratch, size)))
         result = ERROR_CORRUPT;
     if (result != OK) {
-        annex->damaged = file->number;
+        annex->damaged = file->name;
         return result;
     }
     size_t content = size / DISK_ALIGNMENT * VALUE_BLOCK_CONTENT;

@@ -3,16 +3,17 @@
 #define LOCKSTEP_STORAGE_CHECKPOINT_ANNEX_H
 
 #include "storage/checkpoint.h"
+#include "storage/value_format.h"
 
 /* It begins as zeros. */
 struct annex {
     struct annexed_file {
-        uint32_t number, size, handle, seed;
+        struct value_name name;
+        uint32_t size, handle, seed;
         uint64_t first_frame;
     } *files;
     uint32_t count;
-    uint32_t damaged;                 /* the number of the file that could not be read last */
-    char missing[DISK_NAME_SIZE_MAX]; /* the name of the one that annex_open has failed at */
+    struct value_name damaged; /* the file that is missing, or could not be read; the serial is 0 if none is */
 };
 
 /* Opens all files of the list. 0; ERROR_CORRUPT, also if one is missing or too short; or an error of the disk. It must

@@ -197,7 +197,7 @@ int checkpoint_read(struct checkpoint_reader *reader, uint64_t offset, size_t si
     return result;
 }
 
-uint32_t checkpoint_damaged_values(const struct checkpoint_reader *reader)
+struct value_name checkpoint_damaged_values(const struct checkpoint_reader *reader)
 {
     return reader->annex.damaged;
 }
@@ -290,12 +290,13 @@ static bool name_lost_values(struct heap *heap, struct disk *disk, uint32_t grou
                              size_t why_size)
 {
     struct checkpoint_reader reader = {.heap = heap, .disk = disk};
-    char name[DISK_NAME_SIZE_MAX];
+    char name[DISK_NAME_SIZE_MAX], missing[DISK_NAME_SIZE_MAX];
     checkpoint_name(name, group, index, false);
     bool is_lost = file_open(&reader, &reader.own, group, index) == OK && reader.own.head.annex.size != 0 &&
-                   values_open(&reader) == ERROR_CORRUPT && reader.annex.missing[0] != '\0';
+                   values_open(&reader) == ERROR_CORRUPT && reader.annex.damaged.serial != 0;
+    value_name_print(missing, reader.annex.damaged);
     if (is_lost)
-        (void)snprintf(why, why_size, "%s is missing or too short, and %s needs it", reader.annex.missing, name);
+        (void)snprintf(why, why_size, "%s is missing or too short, and %s needs it", missing, name);
     reader_close(&reader);
     return is_lost;
 }

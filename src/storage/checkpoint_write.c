@@ -4,12 +4,13 @@
  * NAMED, CLEAN (old files go), DONE. At the first failure nothing more is begun; it is reported once the disk
  * holds none of the writer's memory any more. */
 #include "base/buffer.h"
+#include "base/compare.h"
 #include "base/error.h"
 #include "base/hash.h"
 #include "base/panic.h"
 #include "storage/checkpoint_annex.h"
+#include "storage/checkpoint_copy.h"
 #include "storage/checkpoint_internal.h"
-#include "storage/value_format.h"
 
 enum { SLOT_COUNT = 2, HASH_SIZE = 8, GAP_HEAD_SIZE = 8 };
 
@@ -46,6 +47,8 @@ struct checkpoint_writer {
     uint64_t digest;
     struct buffer hashes; /* of the frames; fewer if there was no memory */
     struct sha256 sha; /* of a sealed one */
+    struct buffer list;     /* of an annex that is copied */
+    struct annex_copy copy; /* it has a disk from the end of the file's own content on */
     uint64_t verified; /* bytes of frames read back */
     uint8_t *scratch;  /* for reading back */
     void *scratch_block;
@@ -77,18 +80,91 @@ static void slot_done(struct checkpoint_writer *writer, unsigned slot, int statu
         writer->error = status;
 }
 
-static void writer_submit(struct checkpoint_writer *writer, struct disk_request *request, void *block)
+static void submit_for_any_file(struct checkpoint_writer *writer, struct disk_request *request, void *block)
 {
     unsigned slot = writer->slots[0].busy ? 1 : 0;
     invariant(!writer->slots[slot].busy, "a checkpoint has at most two requests under way");
     writer->slots[slot].busy = true;
     writer->slots[slot].block = block;
     writer->slots[slot].serial = ++writer->serial;
-    request->handle = writer->handle;
     request->token = writer_token(writer, slot);
     int status = writer->disk->submit(writer->disk, request);
     if (status != DISK_PENDING)
         slot_done(writer, slot, status == DISK_DONE ? OK : status);
+}
+
+static void writer_submit(struct checkpoint_writer *writer, struct disk_request *request, void *block)
+{
+    request->handle = writer->handle;
+    submit_for_any_file(writer, request, block);
+}
+
+/* ---- copying an annex ---- */
+
+static bool copies(const struct checkpoint_writer *writer)
+{
+    return writer->copy.disk != NULL;
+}
+
+static bool looks(const struct checkpoint_writer *writer)
+{
+    return copies(writer) && (writer->copy.stage == COPY_OPENS || writer->copy.stage == COPY_CHECKS);
+}
+
+/* Of own content that is about to be added. */
+static bool note_list(struct checkpoint_writer *writer, struct span bytes)
+{
+    uint64_t at = writer->head.annex.list_at + writer->list.size;
+    uint64_t end = smaller(writer->head.annex.list_at + writer->head.annex.list_size, writer->content + bytes.size);
+    return at >= end || buffer_append(&writer->list, bytes.data + (at - writer->content), (size_t)(end - at));
+}
+
+static int copy_begin(struct checkpoint_writer *writer)
+{
+    const struct span list = buffer_span(&writer->list);
+    if (value_list_frames(list) != writer->head.annex.size / FRAME_CONTENT)
+        return ERROR_CORRUPT;
+    checkpoint_add_annex(writer, writer->head.annex.list_at, list);
+    writer->copy = (struct annex_copy){writer->heap, writer->disk, writer->head.group, .rest = list};
+    return checkpoint_digest_close(writer->digest, &writer->head) == writer->head.digest ? OK : ERROR_CORRUPT;
+}
+
+static int copy_frames(struct checkpoint_writer *writer, struct span frames)
+{
+    struct disk_request request;
+    void *block;
+    invariant(writer->copy.stage == COPY_TAKES, "only what a writer wants is added");
+    int result = annex_copy_take(&writer->copy, frames, &request, &block);
+    if (result == OK)
+        submit_for_any_file(writer, &request, block);
+    return result;
+}
+
+static void look(struct checkpoint_writer *writer)
+{
+    struct disk_request request;
+    int result = annex_copy_step(&writer->copy, &request);
+    if (result > 0)
+        submit_for_any_file(writer, &request, NULL);
+    else
+        writer->error = result;
+}
+
+struct checkpoint_range checkpoint_wanted(const struct checkpoint_writer *writer)
+{
+    uint64_t own = checkpoint_own_size(&writer->head);
+    if (!copies(writer))
+        return (struct checkpoint_range){writer->content, own};
+    if (writer->copy.stage == COPY_IS_DONE)
+        return (struct checkpoint_range){writer->head.size, writer->head.size};
+    if (looks(writer))
+        return (struct checkpoint_range){own, own};
+    return (struct checkpoint_range){own + annex_copy_offset(&writer->copy), own + annex_copy_end(&writer->copy)};
+}
+
+struct span checkpoint_list(const struct checkpoint_writer *writer)
+{
+    return buffer_span(&writer->list);
 }
 
 /* ---- filling ---- */
@@ -108,6 +184,7 @@ int checkpoint_begin(struct checkpoint_writer **out, struct heap *heap, struct d
     writer->serial = (uint16_t)(writer->seed >> 8);
     buffer_init(&writer->tail, heap);
     buffer_init(&writer->hashes, heap);
+    buffer_init(&writer->list, heap);
     checkpoint_name(writer->name, head->group, head->index, true);
     checkpoint_name(writer->name_to, head->group, head->index, false);
     struct disk_request request = {.op = DISK_REMOVE, .name = writer->name};
@@ -149,11 +226,8 @@ static void frame_seal(struct checkpoint_writer *writer, uint8_t *frame, size_t 
     writer->frames++;
 }
 
-int checkpoint_add(struct checkpoint_writer *writer, struct span bytes)
+static int add_own(struct checkpoint_writer *writer, struct span bytes)
 {
-    if (writer->error != OK)
-        return writer->error;
-    invariant(checkpoint_ready(writer), "a piece is added only when the writer is ready");
     writer->content += bytes.size;
     size_t whole = (writer->tail.size + bytes.size) / FRAME_CONTENT;
     if (whole == 0)
@@ -177,6 +251,18 @@ int checkpoint_add(struct checkpoint_writer *writer, struct span bytes)
     if (bytes.size > 0 && !buffer_append(&writer->tail, bytes.data, bytes.size))
         return ERROR_NO_MEMORY;
     return OK;
+}
+
+int checkpoint_add(struct checkpoint_writer *writer, struct span bytes)
+{
+    if (writer->error != OK)
+        return writer->error;
+    invariant(checkpoint_ready(writer), "a piece is added only when the writer is ready");
+    if (copies(writer))
+        return copy_frames(writer, bytes);
+    int result = note_list(writer, bytes) ? add_own(writer, bytes) : ERROR_NO_MEMORY;
+    bool annex_follows = writer->head.annex.size != 0 && writer->content == checkpoint_own_size(&writer->head);
+    return result == OK && annex_follows ? copy_begin(writer) : result;
 }
 
 /* ---- increments and annexes ---- */
@@ -422,7 +508,7 @@ int checkpoint_finish(struct checkpoint_writer *writer, const struct checkpoint_
     writer->head.digest = head->digest;
     writer->head.seal = head->seal;
     writer->head.size = writer->content + writer->head.base.size + writer->head.annex.size;
-    bool sizes_right = (head->size == 0 || head->size == writer->content) && head->part_size <= writer->content &&
+    bool sizes_right = (head->size == 0 || head->size == writer->head.size) && head->part_size <= writer->content &&
                        head->table_size <= writer->content - head->part_size;
     if (!sizes_right && writer->error == OK)
         writer->error = ERROR_CORRUPT;
@@ -437,7 +523,7 @@ bool checkpoint_busy(const struct checkpoint_writer *writer)
 
 bool checkpoint_wants_step(const struct checkpoint_writer *writer)
 {
-    return !writer_busy(writer) && (writer->state != STATE_FILL || writer->error != OK);
+    return !writer_busy(writer) && (writer->state != STATE_FILL || writer->error != OK || looks(writer));
 }
 
 uint64_t checkpoint_verified_bytes(const struct checkpoint_writer *writer)
@@ -457,6 +543,8 @@ int checkpoint_complete(struct checkpoint_writer *writer, uint64_t token_value, 
 
 int checkpoint_step(struct checkpoint_writer *writer)
 {
+    if (looks(writer) && !writer_busy(writer) && writer->error == OK)
+        look(writer);
     return writer_advance(writer);
 }
 
@@ -479,5 +567,7 @@ void checkpoint_writer_free(struct checkpoint_writer *writer)
     heap_free(writer->heap, writer->scratch_block);
     buffer_free(&writer->tail);
     buffer_free(&writer->hashes);
+    annex_copy_close(&writer->copy);
+    buffer_free(&writer->list);
     heap_free(writer->heap, writer);
 }

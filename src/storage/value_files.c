@@ -63,59 +63,54 @@ static struct value_file *file_of(const struct value_files *files, uint64_t plac
     return file;
 }
 
-static struct value_name name_of(const struct value_files *files, const struct value_file *file)
-{
-    return (struct value_name){files->group, file->number, file->start};
-}
-
-static void note_number(void *context, const char *text)
-{
-    struct value_home *home = context;
-    struct value_name name;
-    if (value_name_parse(text, &name) && name.number > home->last_number)
-        home->last_number = name.number;
-}
-
-struct value_file *value_file_enter(struct value_files *files, uint32_t number)
+struct value_file *value_file_enter(struct value_files *files)
 {
     struct value_home *home = files->home;
     if (home->scratch == nullptr)
         home->scratch = disk_memory(home->heap, SCRATCH_BYTES, &home->scratch_block);
-    if (number == 0 && home->disk->list(home->disk, note_number, home) == OK)
-        number = home->last_number + 1;
-    if (number == 0 || home->scratch == nullptr ||
+    if (home->last_number == UINT32_MAX || home->scratch == nullptr ||
         !array_reserve(home->heap, &files->list, &files->capacity, files->figures.files + 1))
         return nullptr;
-    home->last_number = (uint32_t)larger(home->last_number, number);
+    uint32_t number = ++home->last_number;
     home->file_count++;
-    const struct value_file file = {.number = number, .start = home->start, .hashes.heap = home->heap};
-    sorted_insert(files->list, files->figures.files++, file, listed.number > added.number);
-    return value_file_find(files, number);
+    files->list[files->figures.files] =
+        (struct value_file){.number = number, .name = {files->group, number, home->start}, .hashes.heap = home->heap};
+    return &files->list[files->figures.files++];
 }
 
 int value_file_open(struct value_files *files, struct value_file *file, bool creates)
 {
     char name[DISK_NAME_SIZE_MAX];
-    value_name_print(name, name_of(files, file));
+    value_name_print(name, file->name);
     file->seed = value_seed(name);
     int result = files->home->disk->open(files->home->disk, name, creates, &file->handle);
     file->is_open = result == OK;
     return result;
 }
 
+void value_home_remove(struct value_home *home, struct value_name name)
+{
+    char text[DISK_NAME_SIZE_MAX];
+    value_name_print(text, name);
+    const struct disk_request request = {.op = DISK_REMOVE, .name = text, .token = disk_token(DISK_TOKEN_VALUES, 0)};
+    home->removals += home->disk->submit(home->disk, &request) == DISK_PENDING;
+}
+
+bool value_home_complete(struct value_home *home, uint64_t token)
+{
+    home->removals -= disk_token_value(token) == 0;
+    return disk_token_value(token) == 0;
+}
+
 static void close_file(struct value_files *files, struct value_file *file, bool removes)
 {
-    struct disk *disk = files->home->disk;
-    char name[DISK_NAME_SIZE_MAX];
     files->home->file_count--;
     buffer_free(&file->hashes);
     if (!file->is_open)
         return;
-    value_name_print(name, name_of(files, file));
-    disk->close(disk, file->handle);
-    const struct disk_request request = {.op = DISK_REMOVE, .name = name, .token = disk_token(DISK_TOKEN_VALUES, 0)};
+    files->home->disk->close(files->home->disk, file->handle);
     if (removes && !file->is_listed)
-        (void)(files->home->waits ? disk->now : disk->submit)(disk, &request);
+        value_home_remove(files->home, file->name);
 }
 
 static bool is_for(const struct batch *batch, uint32_t number)
@@ -176,6 +171,7 @@ void value_files_destroy(struct value_files *files, bool removes)
 struct value_figures value_files_figures(const struct value_files *files)
 {
     struct value_figures figures = files->figures;
+    figures.is_removing = files->home->removals > 0;
     figures.is_filling = files->filling.block != nullptr;
     return figures;
 }
@@ -186,8 +182,16 @@ bool value_files_from(const struct value_files *files, uint32_t number, struct v
     if (rank == files->figures.files)
         return false;
     const struct value_file *file = &files->list[rank];
-    *out = (struct value_file_status){name_of(files, file), file->written_bytes, file->is_condemned, file->is_listed};
+    *out = (struct value_file_status){file->number, file->name, file->written_bytes, file->is_condemned, file->is_listed};
     return true;
+}
+
+uint32_t value_files_number_of(const struct value_files *files, struct value_name name)
+{
+    for (uint32_t rank = files->figures.files; rank-- > 0;)
+        if (value_name_equal(files->list[rank].name, name))
+            return files->list[rank].number;
+    return 0;
 }
 
 /* ---- writing ---- */
@@ -281,7 +285,7 @@ static struct value_file *growing_file(struct value_files *files)
         return file;
     if (files->frame == nullptr)
         files->frame = heap_alloc(files->home->heap, FRAME_CONTENT);
-    file = files->frame != nullptr ? value_file_enter(files, 0) : nullptr;
+    file = files->frame != nullptr ? value_file_enter(files) : nullptr;
     if (file == nullptr || (value_file_open(files, file, true) != OK && value_file_leave_if_dead(files, file)))
         return nullptr;
     files->growing = file->number;

@@ -1,8 +1,8 @@
 /* The *value files* of one member, which hold its cold values (contract/cold.h). value_format.h has their format.
  *
  * Values are appended first to a *batch* in memory, which is then written durably in one piece. One batch is being
- * filled while another is with the disk. A *place* is the number of a file and an offset in it. A start never appends
- * to an old file.
+ * filled while another is with the disk. A *place* is the number of a file and an offset in it. Numbers last only as long
+ * as the process, which uses none twice. A start never appends to an old file.
  *
  * A file counts the bytes of its places that have not been released. When none are left it is removed, unless a
  * checkpoint may list it: then it is *retired*, and a sweep removes it later (value_keep.h). If much of all space is
@@ -21,7 +21,7 @@ struct value_home {
     uint64_t start;      /* as in struct value_name */
     bool waits;          /* batches are written at once, because no completion would be heard of in time */
     uint32_t last_number, last_owner;
-    uint32_t file_count; /* of all members */
+    uint32_t file_count, removals; /* of all members; those are with the disk */
     uint8_t *scratch;    /* for reads */
     void *scratch_block;
 };
@@ -34,9 +34,13 @@ struct value_figures {
     uint32_t files, leaving_files;
     uint32_t condemnations; /* so far */
     bool is_filling; /* values have been put that are not yet with the disk */
+    bool is_removing; /* some file of the node */
     bool is_writing; /* a completion will come */
     int failure;     /* of a batch's write, or 0. The batch stays in memory until value_files_flush tries again */
 };
+
+/* Takes a whole token of the owner DISK_TOKEN_VALUES. False: it is not of a removal. */
+bool value_home_complete(struct value_home *home, uint64_t token);
 
 /* NULL: there is no memory. */
 struct value_files *value_files_create(struct value_home *home, uint32_t group);
@@ -76,10 +80,9 @@ bool value_files_complete(struct value_files *files, uint64_t token, int status)
 /* True if it has marked more files as leaving. */
 bool value_files_choose_leaving(struct value_files *files);
 bool value_files_is_leaving(const struct value_files *files, uint64_t place);
-/* Lets a damaged file leave, however full it is. False: none of that number holds values. */
-bool value_files_condemn(struct value_files *files, uint32_t number);
 
 struct value_file_status {
+    uint32_t number;
     struct value_name name;
     uint64_t written_bytes;
     bool is_condemned;
@@ -87,6 +90,10 @@ struct value_file_status {
 };
 /* Of the first file whose number is not below that one. False: there is none. */
 bool value_files_from(const struct value_files *files, uint32_t number, struct value_file_status *out);
+/* The number of a file with that name that holds values, or 0. */
+uint32_t value_files_number_of(const struct value_files *files, struct value_name name);
+/* Lets a damaged file leave, however full it is. False: none of that number holds values. */
+bool value_files_condemn(struct value_files *files, uint32_t number);
 
 struct value_figures value_files_figures(const struct value_files *files);
 

@@ -7,7 +7,7 @@
 
 struct value_file {
     uint32_t number, handle, seed;
-    uint64_t start;
+    struct value_name name;
     uint64_t size, live_bytes; /* both with what is still in batches */
     uint64_t written_bytes;
     uint64_t needed_bytes; /* by the checkpoint that is being written, or loaded; 0: it has no place here */
@@ -24,9 +24,9 @@ struct batch {
     uint64_t place; /* of its first byte */
 };
 
-/* What a file of another directory is called in this one. */
+/* The number that a file has in the checkpoint that is being loaded, and the one that it gets. */
 struct arrival {
-    uint32_t foreign, number;
+    uint32_t listed, number;
 };
 
 struct value_files {
@@ -41,8 +41,7 @@ struct value_files {
     uint64_t leaving_dead_bytes; /* that go with the files which are leaving */
 
     /* While a checkpoint is loaded: */
-    bool is_foreign;
-    struct arrival *arrivals; /* by their foreign numbers */
+    struct arrival *arrivals; /* by their listed numbers */
     uint32_t arrival_count, arrival_capacity;
 };
 
@@ -55,10 +54,13 @@ static inline size_t value_bytes_taken(size_t value_size)
 /* The end of the last block that a value lies in. */
 uint64_t value_blocks_end(uint64_t place, size_t size);
 
+/* What cannot be removed only takes space. */
+void value_home_remove(struct value_home *home, struct value_name name);
+
 /* NULL: there is none. */
 struct value_file *value_file_find(const struct value_files *files, uint32_t number);
-/* Enters a file that is not open. With the number 0 it gets a new one. NULL: that cannot be done now. */
-struct value_file *value_file_enter(struct value_files *files, uint32_t number);
+/* Enters a file that is not open. It has a new number and a new name. NULL: there is no memory. */
+struct value_file *value_file_enter(struct value_files *files);
 /* 0, or an error of the disk. */
 int value_file_open(struct value_files *files, struct value_file *file, bool creates);
 void value_file_grow(struct value_files *files, struct value_file *file, uint64_t size);

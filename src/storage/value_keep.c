@@ -48,7 +48,8 @@ int value_keep_list(struct value_files *files, struct buffer *out)
         uint8_t *at = buffer_grow(out, VALUE_LIST_HEAD_SIZE + file->hashes.size);
         store_u32(at, file->number);
         store_u32(at + 4, (uint32_t)file->needed_bytes);
-        store_u64(at + 8, file->start);
+        store_u64(at + 8, file->name.start);
+        store_u32(at + 16, file->name.serial);
         memcpy(at + VALUE_LIST_HEAD_SIZE, file->hashes.data, file->hashes.size);
     }
     return OK;
@@ -71,33 +72,29 @@ void value_keep_end(struct value_files *files)
 
 /* ---- loading ---- */
 
-void value_keep_begin_load(struct value_files *files, bool is_foreign)
+void value_keep_begin_load(struct value_files *files)
 {
     value_keep_end(files);
-    files->is_foreign = is_foreign;
+    files->growing = 0; /* the checkpoint may list that file too */
 }
 
 /* NULL: no place has been claimed in it. */
-static struct value_file *file_called(const struct value_files *files, uint32_t number)
+static struct value_file *file_called(const struct value_files *files, uint32_t listed_number)
 {
-    if (!files->is_foreign)
-        return value_file_find(files, number);
     uint32_t low = 0;
-    sorted_search(low, files->arrival_count, files->arrivals[middle].foreign < number);
-    bool has_arrived = low < files->arrival_count && files->arrivals[low].foreign == number;
+    sorted_search(low, files->arrival_count, files->arrivals[middle].listed < listed_number);
+    bool has_arrived = low < files->arrival_count && files->arrivals[low].listed == listed_number;
     return has_arrived ? value_file_find(files, files->arrivals[low].number) : nullptr;
 }
 
-static struct value_file *expect(struct value_files *files, uint32_t number)
+static struct value_file *expect(struct value_files *files, uint32_t listed_number)
 {
-    if (!files->is_foreign)
-        return value_file_enter(files, number);
     if (!array_reserve(files->home->heap, &files->arrivals, &files->arrival_capacity, files->arrival_count + 1))
         return nullptr;
-    struct value_file *file = value_file_enter(files, 0);
+    struct value_file *file = value_file_enter(files);
     if (file != nullptr)
-        sorted_insert(files->arrivals, files->arrival_count++, ((struct arrival){number, file->number}),
-                      listed.foreign > added.foreign);
+        sorted_insert(files->arrivals, files->arrival_count++, ((struct arrival){listed_number, file->number}),
+                      listed.listed > added.listed);
     return file;
 }
 
@@ -114,49 +111,42 @@ uint64_t value_keep_claim(struct value_files *files, uint64_t place, size_t size
     return (uint64_t)file->number << 32 | offset;
 }
 
-/* A file is open already if its checkpoint is loaded a second time. */
-static int take_file(struct value_files *files, const struct listed_file *listed)
+static int take_file(struct value_files *files, const struct listed_file *listed, bool is_here)
 {
     struct value_file *file = file_called(files, listed->number);
     if (file == nullptr || file->needed_bytes == 0 || file->needed_bytes > listed->size)
         return ERROR_CORRUPT;
-    if (file->is_open)
-        return OK;
     if (!buffer_append(&file->hashes, listed->hashes.data, listed->hashes.size))
         return ERROR_NO_MEMORY;
     value_file_grow(files, file, listed->size);
-    if (!files->is_foreign) {
-        file->start = listed->start;
+    if (is_here) {
+        file->name = value_name_of(files->group, listed);
         file->written_bytes = listed->size;
         file->is_listed = true;
     }
-    return value_file_open(files, file, files->is_foreign);
+    return value_file_open(files, file, !is_here);
 }
 
-int value_keep_take_list(struct value_files *files, struct span list)
+int value_keep_take_list(struct value_files *files, struct span list, bool are_here)
 {
     int result = value_list_frames(list) != UINT64_MAX ? OK : ERROR_CORRUPT;
     for (struct listed_file listed; result == OK && value_list_next(&list, &listed);)
-        result = take_file(files, &listed);
+        result = take_file(files, &listed, are_here);
     FOR_FILES(files, file)
     if (result == OK && file->needed_bytes > 0 && !file->is_open)
         result = ERROR_CORRUPT;
     return result;
 }
 
-int value_keep_take_frames(struct value_files *files, uint32_t foreign_number, struct span frames)
+int value_keep_take_frames(struct value_files *files, uint32_t listed_number, struct span frames)
 {
-    struct value_file *file = file_called(files, foreign_number);
+    struct value_file *file = file_called(files, listed_number);
     size_t size = (size_t)smaller(frames.size / FRAME_CONTENT * VALUE_FRAME_BYTES, file->size - file->written_bytes);
     void *block;
     uint8_t *blocks = disk_memory(files->home->heap, size, &block);
     if (blocks == nullptr)
         return ERROR_NO_MEMORY;
-    for (size_t at = 0; at < size; at += DISK_ALIGNMENT)
-        memcpy(blocks + at,
-               frames.data + at / VALUE_FRAME_BYTES * FRAME_CONTENT +
-                   at % VALUE_FRAME_BYTES / DISK_ALIGNMENT * VALUE_BLOCK_CONTENT,
-               VALUE_BLOCK_CONTENT);
+    value_blocks_of_frames(frames.data, blocks, size);
     value_blocks_seal(file->seed, file->written_bytes, blocks, size);
     const struct disk_request request = {
         .op = DISK_WRITE_DURABLE, .handle = file->handle, .offset = file->written_bytes, .data = blocks, .size = size};
@@ -184,7 +174,7 @@ static void note_idle(void *context, const char *text)
     struct idle_files *idle = context;
     struct value_name name;
     if (value_name_parse(text, &name) && name.group == idle->files->group &&
-        value_file_find(idle->files, name.number) == nullptr)
+        value_files_number_of(idle->files, name) == 0)
         (void)array_append(idle->files->home->heap, &idle->list, &idle->count, &idle->capacity,
                            (struct idle_file){.name = name});
 }
@@ -197,14 +187,14 @@ static int note_listed(struct idle_files *idle, uint64_t index)
     struct span rest = buffer_span(&list);
     for (struct listed_file listed; result == OK && value_list_next(&rest, &listed);)
         for (struct idle_file *file = idle->list; file < idle->list + idle->count; file++)
-            if (file->name.number == listed.number)
+            if (value_name_equal(file->name, value_name_of(file->name.group, &listed)))
                 file->listed_bytes = (uint32_t)larger(file->listed_bytes, listed.size);
     buffer_free(&list);
     return result;
 }
 
 /* Nothing is removed while any checkpoint cannot be read. */
-void value_keep_sweep(struct value_files *files, bool waits)
+void value_keep_sweep(struct value_files *files, enum value_sweep sweep, struct span spared)
 {
     enum { CHECKPOINTS_MAX = 16 };
     struct disk *disk = files->home->disk;
@@ -218,26 +208,19 @@ void value_keep_sweep(struct value_files *files, bool waits)
         result = i < CHECKPOINTS_MAX ? note_listed(&idle, indexes[i]) : ERROR_BUSY;
     files->figures.retired_bytes = 0;
     for (uint32_t i = 0; result == OK && i < idle.count; i++) {
-        char name[DISK_NAME_SIZE_MAX];
-        value_name_print(name, idle.list[i].name);
-        const struct disk_request request = {
-            .op = DISK_REMOVE, .name = name, .token = disk_token(DISK_TOKEN_VALUES, 0)};
         files->figures.retired_bytes += idle.list[i].listed_bytes;
-        if (idle.list[i].listed_bytes == 0)
-            (void)(waits ? disk->now : disk->submit)(disk, &request);
+        bool is_own = (idle.list[i].name.start ^ files->home->start) >> VALUE_START_NODE_SHIFT == 0;
+        if (idle.list[i].listed_bytes == 0 && (is_own || sweep == SWEEP_ALL) && !value_list_has(spared, idle.list[i].name))
+            value_home_remove(files->home, idle.list[i].name);
     }
     heap_free(files->home->heap, idle.list);
 }
 
-bool value_keep_is_listed(const struct value_files *files, uint64_t index, uint32_t number)
+bool value_keep_is_listed(const struct value_files *files, uint64_t index, struct value_name name)
 {
     struct buffer list = {.heap = files->home->heap};
-    bool is_listed = false;
-    if (checkpoint_read_list(files->home->disk, files->group, index, &list) == OK) {
-        struct span rest = buffer_span(&list);
-        for (struct listed_file listed; value_list_next(&rest, &listed);)
-            is_listed |= listed.number == number;
-    }
+    bool is_listed = checkpoint_read_list(files->home->disk, files->group, index, &list) == OK &&
+                     value_list_has(buffer_span(&list), name);
     buffer_free(&list);
     return is_listed;
 }

@@ -129,7 +129,7 @@ const char *revival_load(struct revival *revival, struct span bytes)
     uint64_t missing = revival->base.table_size - revival->tables.size;
     size_t tables = missing < bytes.size ? (size_t)missing : bytes.size;
     if (revival->loaded == 0)
-        member_unpack_begin(member, NULL);
+        member_unpack_begin(member, false);
     revival->loaded += bytes.size;
     bool good = buffer_append(&revival->tables, span_take(&bytes, tables), tables);
     int error = good ? member_unpack(member, bytes) : ERROR_NO_MEMORY;

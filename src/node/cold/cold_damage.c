@@ -191,10 +191,10 @@ void cold_damage_released(struct member *member, uint64_t place)
 void cold_damage_starts(struct member *member)
 {
     char name[DISK_NAME_SIZE_MAX];
-    for (struct value_file_status file = {}; value_files_from(member->values, file.name.number + 1, &file);) {
+    for (struct value_file_status file = {}; value_files_from(member->values, file.number + 1, &file);) {
         value_name_print(name, file.name);
         if (aside_take_mark(member->node->disk, name))
-            (void)value_files_condemn(member->values, file.name.number);
+            (void)value_files_condemn(member->values, file.number);
     }
 }
 
@@ -205,7 +205,7 @@ void cold_damage_turn(struct member *member)
         return;
     state->condemnations = figures_of(member).condemnations;
     cold_space_hurry(member);
-    for (struct value_file_status file = {}; value_files_from(member->values, file.name.number + 1, &file);)
+    for (struct value_file_status file = {}; value_files_from(member->values, file.number + 1, &file);)
         if (file.is_condemned)
             scrub_values_are_damaged(member->node, file.name);
 }

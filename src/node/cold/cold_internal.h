@@ -26,7 +26,6 @@ struct member_cold {
     int64_t flush_ns; /* when what has been put is written, or written again; 0: nothing waits */
 
     /* cold_space.c */
-    uint64_t copied_bytes; /* of values that the last checkpoint has itself, since it was adopted */
     int64_t ask_ns;        /* no further checkpoint is asked for before */
     int64_t pass_ns;       /* when the service looks through its places again; 0: it has no reason to */
     int64_t pause_ns;      /* before that */
@@ -58,7 +57,7 @@ static inline struct value_figures figures_of(const struct member *member)
 
 /* cold_space.c */
 void cold_space_turn(struct member *member);
-void cold_space_loaded(struct member *member);
+/* Also of a checkpoint that was adopted. */
 void cold_space_saved(struct member *member);
 /* Has the service look through its places soon. */
 void cold_space_hurry(struct member *member);

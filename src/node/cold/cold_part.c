@@ -91,9 +91,15 @@ static void make_home(struct node *node)
     cold_of(node)->home = (struct value_home){
         .disk = node->disk,
         .heap = node->heap,
-        .file_bytes = smaller(larger(options->wal_segment_bytes, FILE_BYTES_MIN), FILE_BYTES_MAX),
-        .start = hash_mix((uint64_t)options->wall_ns, options->id)};
+        .file_bytes = smaller(larger(options->wal_segment_bytes, FILE_BYTES_MIN), FILE_BYTES_MAX)};
     cold_of(node)->fetches.heap = node->heap;
+}
+
+/* The incarnation is not known before the directory has been opened. */
+static uint64_t start_of(const struct node *node)
+{
+    uint64_t drawn = hash_mix((uint64_t)node->options->wall_ns, node->incarnation);
+    return (uint64_t)node->options->id << VALUE_START_NODE_SHIFT | drawn >> (64 - VALUE_START_NODE_SHIFT);
 }
 
 /* Each member has its place among the orphans beforehand, since its end cannot fail. */
@@ -118,6 +124,7 @@ static void set_cache(struct member *member)
 {
     if (member->values == nullptr)
         return;
+    cold_of(member->node)->home.start = start_of(member->node);
     member->memory->cache.heap_bytes = member->node->options->cache.heap_bytes;
     member->memory->cache.value_bytes_min = member->node->options->cache.value_bytes_min;
 }
@@ -189,9 +196,12 @@ static void end_turn(struct member *member)
 
 static void start(struct member *member)
 {
-    cold_space_loaded(member);
-    if (member->values != nullptr)
-        cold_damage_starts(member);
+    if (member->values == nullptr)
+        return;
+    set_cache(member);
+    if (!member->kept.awaits_checkpoint)
+        value_keep_sweep(member->values, SWEEP_OWN, (struct span){});
+    cold_damage_starts(member);
 }
 
 static void close_files(struct member *member, bool removes)
@@ -225,7 +235,8 @@ static void close_all(struct node *node)
 static void disk_complete(struct node *node, uint64_t token, int status)
 {
     struct cold *cold = cold_of(node);
-    if (disk_token_owner(token) != DISK_TOKEN_VALUES || fetches_complete(&cold->fetches, token, status, node->now_ns))
+    if (disk_token_owner(token) != DISK_TOKEN_VALUES || value_home_complete(&cold->home, token) ||
+        fetches_complete(&cold->fetches, token, status, node->now_ns))
         return;
     for (struct member *member = node->awake; member != nullptr; member = member->rest.next)
         if (member->values != nullptr && value_files_complete(member->values, token, status))
@@ -290,7 +301,7 @@ const struct node_part cold_part = {
                   [MEMBER_TURN_ENDS] = end_turn,
                   [MEMBER_SAVED] = cold_space_saved,
                   [MEMBER_LOADING] = member_spill,
-                  [MEMBER_ADOPTED] = cold_space_loaded,
+                  [MEMBER_ADOPTED] = cold_space_saved,
                   [MEMBER_FREED] = free_member},
     .member_next_ns = member_deadline_ns,
     .busy = {[NEEDS_EVERY_TURN] = is_writing},

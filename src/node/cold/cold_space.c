@@ -6,15 +6,13 @@
 #include "base/time.h"
 #include "node/cold/cold_internal.h"
 #include "node/kernel/node_parts.h"
-#include "storage/value_keep.h"
 
 enum { RETIRED_PARTS = 8 /* of the live values */, ASK_AGAIN_MS = 1000, FIRST_PAUSE_MS = 20, PAUSE_S_MAX = 60 };
 
 static bool keeps_much(const struct member *member)
 {
     const struct value_figures figures = figures_of(member);
-    return figures.retired_bytes + member_cold_of(member)->copied_bytes >
-           figures.live_bytes / RETIRED_PARTS + cold_of(member->node)->home.file_bytes;
+    return figures.retired_bytes > figures.live_bytes / RETIRED_PARTS + cold_of(member->node)->home.file_bytes;
 }
 
 void cold_space_hurry(struct member *member)
@@ -66,27 +64,11 @@ void cold_space_turn(struct member *member)
         node_checkpoint_ask(node, member->spec->group);
 }
 
-/* A checkpoint that was set aside may be the only copy of something, and so may its value files. */
-static void sweep(struct member *member)
-{
-    if (!member->kept.awaits_checkpoint)
-        value_keep_sweep(member->values, false);
-}
-
-void cold_space_loaded(struct member *member)
-{
-    if (member->values == nullptr)
-        return;
-    member_cold_of(member)->copied_bytes = member->unpacking.stored_bytes;
-    sweep(member);
-}
-
 void cold_space_saved(struct member *member)
 {
     if (member->values == nullptr)
         return;
-    sweep(member);
+    member_sweep_values(member);
     if (keeps_much(member) && checkpoint_remove_others(member->node->disk, &member->checkpoint_head) == OK)
-        sweep(member);
-    member_cold_of(member)->copied_bytes = 0;
+        member_sweep_values(member);
 }

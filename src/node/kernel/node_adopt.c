@@ -4,7 +4,10 @@
  * the service emptied and loaded from that file, a piece a turn. A crash on the way leaves either the old state or the
  * new one. The member stored what it must not forget (its term and vote) right before ADOPT, so the records that are
  * kept behind the adopted checkpoint begin there, or earlier where it says so, and the file is sealed only when all of
- * them are durable. */
+ * them are durable.
+ *
+ * Of an annex, only what this node lacks is fetched (storage/checkpoint_copy.h). So a transfer of many values goes on
+ * where an earlier one from the same holder has ended, even if it is of a later checkpoint. */
 #include <string.h>
 
 #include "base/compare.h"
@@ -15,11 +18,12 @@
 #include "node/kernel/node_internal.h"
 #include "node/kernel/node_loan.h"
 #include "node/kernel/node_parts.h"
+#include "storage/value_files.h"
 
-enum { NODE_CHUNK_REQUEST = 2, NODE_CHUNK = 3, NODE_CHUNK_NONE = 4 };
+enum { NODE_CHUNK_REQUEST = 2, NODE_CHUNK = 3, NODE_CHUNK_NONE = 4, NODE_CHUNK_ANNEXED = 15 };
 enum { RETRY_MS = 100, RETRIES_MAX = 20, FULL_REST_MS = 1000, LOAD_BYTES = 512 * 1024 };
 enum { SHARD_LOAD_BYTES = 128 * 1024 }; /* a node serves its other shards between the pieces */
-enum { LOCAL_PIECE_INTERVAL_MS = 2, LOCAL_CHUNKS = 4 };
+enum { LOCAL_PIECE_INTERVAL_MS = 2, LOCAL_CHUNKS = 4, RENEW_LOAN_MS = 1000 };
 enum { WINDOW_ROUND_TRIP_MS = 10 };    /* CHUNKS_INFLIGHT more are asked for ahead for each such part of a round trip */
 enum { SEALED_AWAITS_DESCRIPTOR = 2 }; /* of adopting.sealed: the file is whole, and is opened at retry_at_ns */
 
@@ -27,19 +31,23 @@ enum { SEALED_AWAITS_DESCRIPTOR = 2 }; /* of adopting.sealed: the file is whole,
 #define CHUNK_FIELDS(FIELD, S)                                                                               \
     FIELD(S, U64, index) FIELD(S, U64, offset) FIELD(S, U64, size) FIELD(S, U64, digest) FIELD(S, U64, part_size) \
     FIELD(S, U64, table_size) FIELD(S, BYTES, bytes)
+#define ANNEXED_FIELDS(FIELD, S)                                                                                       \
+    FIELD(S, U64, annex_size) FIELD(S, U64, list_at) FIELD(S, U64, list_size) CHUNK_FIELDS(FIELD, S)
 #define CHUNK_NONE_FIELDS(FIELD, S) FIELD(S, U64, index)
 
 MESSAGE_STRUCT(chunk_request, CHUNK_REQUEST_FIELDS)
-MESSAGE_STRUCT(chunk, CHUNK_FIELDS)
+MESSAGE_STRUCT(chunk, ANNEXED_FIELDS) /* of both kinds */
 MESSAGE_STRUCT(chunk_none, CHUNK_NONE_FIELDS)
 
 static const struct field chunk_request_fields[] = {MESSAGE_FIELDS(chunk_request, CHUNK_REQUEST_FIELDS)};
 static const struct field chunk_fields[] = {MESSAGE_FIELDS(chunk, CHUNK_FIELDS)};
+static const struct field annexed_fields[] = {MESSAGE_FIELDS(chunk, ANNEXED_FIELDS)};
 static const struct field chunk_none_fields[] = {MESSAGE_FIELDS(chunk_none, CHUNK_NONE_FIELDS)};
 static const struct message_type node_messages[] = {
     [NODE_CHUNK_REQUEST] = MESSAGE_TYPE("CHUNK_REQUEST", chunk_request, chunk_request_fields),
     [NODE_CHUNK] = MESSAGE_TYPE("CHUNK", chunk, chunk_fields),
     [NODE_CHUNK_NONE] = MESSAGE_TYPE("CHUNK_NONE", chunk_none, chunk_none_fields),
+    [NODE_CHUNK_ANNEXED] = MESSAGE_TYPE("CHUNK_ANNEXED", chunk, annexed_fields),
 };
 enum { NODE_MESSAGES = sizeof(node_messages) / sizeof(node_messages[0]) };
 
@@ -48,7 +56,18 @@ static void send_node_message(struct member *member, uint32_t to, uint16_t type,
     node_send_own(member->node, member->spec->group, to, type, &node_messages[type], body);
 }
 
+/* Of the chunk at that offset. An annex is sent frame by frame. */
+static size_t chunk_size(uint64_t offset, uint64_t annex_at)
+{
+    return offset >= annex_at ? CHECKPOINT_FRAME_CONTENT : (size_t)smaller(annex_at - offset, CHUNK_BYTES);
+}
+
 /* ---- serving ---- */
+
+static void send_chunk(struct member *member, uint32_t to, const struct chunk *chunk)
+{
+    send_node_message(member, to, chunk->annex_size > 0 ? NODE_CHUNK_ANNEXED : NODE_CHUNK, chunk);
+}
 
 /* Whoever fetches the youngest checkpoint may have no other holder to ask, and an idle group would write no new one. */
 static void replace_if_damaged(struct member *member, uint64_t index, int error)
@@ -68,13 +87,16 @@ static bool read_from(struct member *member, struct checkpoint_reader *reader, c
 {
     if (offset >= head->size)
         return false;
-    *out = (struct chunk){.index = head->index,
+    *out = (struct chunk){.annex_size = head->annex.size,
+                          .list_at = head->annex.list_at,
+                          .list_size = head->annex.list_size,
+                          .index = head->index,
                           .offset = offset,
                           .size = head->size,
                           .digest = head->digest,
                           .part_size = head->part_size,
                           .table_size = head->table_size};
-    int error = checkpoint_read(reader, offset, CHUNK_BYTES, &out->bytes);
+    int error = checkpoint_read(reader, offset, chunk_size(offset, head->size - head->annex.size), &out->bytes);
     if (error != OK && !member_annex_is_damaged(member, reader))
         replace_if_damaged(member, head->index, error);
     return error == OK;
@@ -136,7 +158,7 @@ static bool serve_member(struct member *member, uint32_t to, const struct chunk_
         return false;
     bool is_read = read_from(member, loan->reader, &loan->head, request->offset, &chunk);
     if (is_read)
-        send_node_message(member, to, NODE_CHUNK, &chunk);
+        send_chunk(member, to, &chunk);
     if (!is_read || closes_file(member, &chunk))
         member_loan_end(member, loan);
     return is_read;
@@ -148,7 +170,7 @@ static bool serve_other(struct member *member, uint32_t to, const struct chunk_r
     struct chunk chunk;
     if (!read_chunk(member, request, &chunk))
         return false;
-    send_node_message(member, to, NODE_CHUNK, &chunk);
+    send_chunk(member, to, &chunk);
     chunk_served(member, &chunk);
     return true;
 }
@@ -167,6 +189,12 @@ static bool pauses(const struct member *member)
     return member->adopting.phase != ADOPT_NONE && member->adopting.pause_until_ns > member->node->now_ns;
 }
 
+/* The writer finds out what it lacks of an annex. */
+static bool writer_looks(const struct adopting *state)
+{
+    return state->writer != NULL && state->staged.size == 0 && state->have == state->end;
+}
+
 bool member_adopt_busy(const struct member *member)
 {
     const struct adopting *state = &member->adopting;
@@ -174,6 +202,8 @@ bool member_adopt_busy(const struct member *member)
         return false;
     if (state->phase == ADOPT_LOAD) return true;
     if (state->phase == ADOPT_LEAVE) return !checkpoint_busy(state->writer);
+    if (state->phase == ADOPT_FETCH && writer_looks(state))
+        return checkpoint_wants_step(state->writer);
     if (state->phase == ADOPT_FETCH)
         return state->staged.size > 0 ? checkpoint_ready(state->writer) : state->is_local;
     if (state->phase != ADOPT_SEAL) return false;
@@ -187,7 +217,7 @@ bool member_adopt_busy(const struct member *member)
 /* Rather than the disk, which may take its time. */
 static bool awaits_chunk(const struct adopting *state)
 {
-    return state->phase == ADOPT_FETCH && state->staged.size == 0;
+    return state->phase == ADOPT_FETCH && state->staged.size == 0 && !writer_looks(state);
 }
 
 int64_t member_adopt_next_ns(const struct member *member)
@@ -272,15 +302,19 @@ static uint64_t window_bytes(const struct member *member)
     return near + (more < room ? more : room) / CHUNK_BYTES * CHUNK_BYTES;
 }
 
+static void ask_for(struct member *member, uint64_t offset)
+{
+    const struct adopting *state = &member->adopting;
+    const struct chunk_request request = {.index = state->index, .offset = offset};
+    send_node_message(member, state->holders[state->holder], NODE_CHUNK_REQUEST, &request);
+}
+
 static void ask(struct member *member)
 {
     struct adopting *state = &member->adopting;
-    uint64_t end = state->have - state->staged.size + window_bytes(member);
-    uint64_t size = state->head.size == 0 ? 1 : state->head.size;
-    for (; !state->is_local && state->asked < size && state->asked < end; state->asked += CHUNK_BYTES) {
-        struct chunk_request request = {.index = state->index, .offset = state->asked};
-        send_node_message(member, state->holders[state->holder], NODE_CHUNK_REQUEST, &request);
-    }
+    uint64_t end = smaller(state->have - state->staged.size + window_bytes(member), state->end);
+    for (; !state->is_local && state->asked < end; state->asked += chunk_size(state->asked, state->annex_at))
+        ask_for(member, state->asked);
 }
 
 static void begin_fetch(struct member *member)
@@ -292,6 +326,7 @@ static void begin_fetch(struct member *member)
     state->phase = ADOPT_FETCH;
     state->head = (struct checkpoint_head){0};
     state->have = state->asked = 0;
+    state->end = state->annex_at = 1; /* only the first chunk tells the size */
     state->sealed = 0;
     state->finish_called = false;
     state->retries = 0;
@@ -355,6 +390,20 @@ static void next_holder(struct member *member)
     else begin_fetch(member);
 }
 
+static void follow_writer(struct member *member)
+{
+    struct adopting *state = &member->adopting;
+    const struct checkpoint_range wanted = checkpoint_wanted(state->writer);
+    if (wanted.offset == state->head.size) {
+        state->phase = ADOPT_SEAL;
+    } else if (wanted.offset < wanted.end) {
+        state->have = state->asked = wanted.offset;
+        state->end = wanted.end;
+        state->retry_at_ns = next_retry_ns(member);
+        ask(member);
+    }
+}
+
 /* What waits is bounded by what is asked for ahead of it. */
 static void add_staged(struct member *member)
 {
@@ -363,10 +412,68 @@ static void add_staged(struct member *member)
     int error = checkpoint_add(state->writer, buffer_span(&state->staged));
     buffer_clear(&state->staged);
     state->retry_at_ns = next_retry_ns(member);
+    if (error == OK && state->head.annex.size > 0 && state->have == state->annex_at)
+        member_sweep_values(member); /* what attempts with other holders have left */
     if (error < 0)
         give_up(member, error);
-    else if (state->have == state->head.size) state->phase = ADOPT_SEAL;
-    else ask(member);
+    else if (state->have == state->end)
+        follow_writer(member);
+    else
+        ask(member);
+}
+
+/* A file that is being removed must not be taken for one that is there. Looking may take longer than a loan lasts. */
+static void let_writer_look(struct member *member)
+{
+    struct adopting *state = &member->adopting;
+    int64_t now_ns = member->node->now_ns;
+    if (value_files_figures(member->values).is_removing) {
+        state->pause_until_ns = now_ns + NS_PER_MS;
+        return;
+    }
+    if (state->retry_at_ns <= now_ns) {
+        state->retry_at_ns = now_ns + RENEW_LOAN_MS * NS_PER_MS;
+        ask_for(member, 0);
+    }
+    int result = checkpoint_step(state->writer);
+    if (result < 0)
+        give_up(member, result);
+    else
+        follow_writer(member);
+}
+
+static bool is_sane(const struct chunk *chunk)
+{
+    uint64_t own = chunk->size - chunk->annex_size;
+    return chunk->annex_size < chunk->size && chunk->part_size <= own && chunk->table_size <= own - chunk->part_size &&
+           chunk->list_size <= own && chunk->list_at <= own - chunk->list_size &&
+           (chunk->annex_size == 0 ||
+            (own % CHECKPOINT_FRAME_CONTENT == 0 && chunk->annex_size % CHECKPOINT_FRAME_CONTENT == 0));
+}
+
+/* Where the value files cannot be stored as such, they stay in the content like a backup's. */
+static int begin_file(struct member *member, const struct chunk *chunk)
+{
+    struct adopting *state = &member->adopting;
+    state->head = (struct checkpoint_head){.group = member->spec->group,
+                                           .node = member->node->options->id,
+                                           .cluster = member->node->options->cluster,
+                                           .index = state->index,
+                                           .keep_from = state->keep_from,
+                                           .part_size = chunk->part_size,
+                                           .table_size = chunk->table_size,
+                                           .size = chunk->size,
+                                           .digest = chunk->digest,
+                                           .origin = PART_ADOPTED,
+                                           .sealed = !group_can(member->spec)->checkpoint_alone || state->seal.size != 0,
+                                           .seal = state->seal};
+    if (chunk->annex_size > 0 && member->values != NULL && !state->head.sealed && !state->is_local)
+        state->head.annex = (typeof(state->head.annex)){chunk->annex_size, chunk->list_at, chunk->list_size};
+    state->annex_at = chunk->size - chunk->annex_size;
+    state->end = checkpoint_own_size(&state->head);
+    state->asked = chunk_size(0, state->annex_at);
+    checkpoint_follow(&state->head, &member->checkpoint_head);
+    return checkpoint_begin(&state->writer, member->node->heap, member->node->disk, &state->head);
 }
 
 static void take_chunk(struct member *member, const struct chunk *chunk)
@@ -379,27 +486,11 @@ static void take_chunk(struct member *member, const struct chunk *chunk)
         return;
     }
     if (state->head.size == 0) {
-        bool sane = chunk->size > 0 && chunk->part_size <= chunk->size &&
-                    chunk->table_size <= chunk->size - chunk->part_size;
-        if (!sane) {
+        if (!is_sane(chunk)) {
             next_holder(member);
             return;
         }
-        state->head = (struct checkpoint_head){.group = member->spec->group,
-                                               .node = member->node->options->id,
-                                               .cluster = member->node->options->cluster,
-                                               .index = state->index,
-                                               .keep_from = state->keep_from,
-                                               .part_size = chunk->part_size,
-                                               .table_size = chunk->table_size,
-                                               .size = chunk->size,
-                                               .digest = chunk->digest,
-                                               .origin = PART_ADOPTED,
-                                               .sealed = !group_can(member->spec)->checkpoint_alone ||
-                                                         state->seal.size != 0,
-                                               .seal = state->seal};
-        checkpoint_follow(&state->head, &member->checkpoint_head);
-        int error = checkpoint_begin(&state->writer, member->node->heap, member->node->disk, &state->head);
+        int error = begin_file(member, chunk);
         if (error < 0) {
             state->writer = NULL;
             give_up(member, error);
@@ -407,8 +498,7 @@ static void take_chunk(struct member *member, const struct chunk *chunk)
         }
     }
     /* Only the last chunk may be short. Otherwise a holder that lies could keep this member waiting byte by byte. */
-    uint64_t left = state->head.size - state->have;
-    if (left == 0 || chunk->bytes.size != (left < CHUNK_BYTES ? left : CHUNK_BYTES))
+    if (state->have == state->end || chunk->bytes.size != chunk_size(state->have, state->annex_at))
         return;
     if (!buffer_append(&state->staged, chunk->bytes.data, chunk->bytes.size)) return; /* asked for again */
     state->have += chunk->bytes.size;
@@ -440,7 +530,7 @@ static bool is_asked(const struct member *member, uint32_t node)
 
 void member_adopt_message(struct member *member, struct peer *peer, uint16_t type, struct span body)
 {
-    uint64_t decoded[MESSAGE_STRUCT_SIZE_MAX / sizeof(uint64_t)];
+    uint64_t decoded[MESSAGE_STRUCT_SIZE_MAX / sizeof(uint64_t)] = {0};
     if (type >= NODE_MESSAGES || node_messages[type].name == NULL) {
         node_reject(member->node, REJECT_TYPE);
         return;
@@ -451,7 +541,8 @@ void member_adopt_message(struct member *member, struct peer *peer, uint16_t typ
     }
     if (type == NODE_CHUNK_REQUEST) serve(member, peer, (const struct chunk_request *)decoded);
     if (!is_asked(member, peer->id)) return;
-    if (type == NODE_CHUNK) take_chunk(member, (const struct chunk *)decoded);
+    if (type == NODE_CHUNK || type == NODE_CHUNK_ANNEXED)
+        take_chunk(member, (const struct chunk *)decoded);
     if (type == NODE_CHUNK_NONE && ((const struct chunk_none *)decoded)->index == member->adopting.index)
         next_holder(member);
 }
@@ -523,7 +614,7 @@ int member_load_piece(struct member *member, struct checkpoint_reader *reader, c
     if (state->loaded == 0) {
         buffer_init(&state->front, member->node->heap);
         member_increments_end(member);
-        member_unpack_begin(member, head);
+        member_unpack_begin(member, head->annex.size > 0);
     }
     struct span bytes = {0};
     if (state->loaded < end) {
@@ -602,6 +693,8 @@ void member_adopt_drive(struct member *member)
     case ADOPT_NONE: return;
     case ADOPT_FETCH:
         add_staged(member);
+        if (state->phase == ADOPT_FETCH && writer_looks(state))
+            let_writer_look(member);
         if (state->is_local)
             copy_chunks(member);
         if (state->phase != ADOPT_FETCH || !awaits_chunk(state) || state->retry_at_ns > member->node->now_ns) return;

@@ -120,10 +120,19 @@ void member_annex_end(struct member *member)
     value_keep_end(member->values);
 }
 
+/* A checkpoint that was set aside may be the only copy of something, and so may its value files. An adoption has files
+ * that no checkpoint lists yet. */
+void member_sweep_values(struct member *member)
+{
+    const struct checkpoint_writer *adopted = member->adopting.writer;
+    if (member->values != nullptr && !member->kept.awaits_checkpoint)
+        value_keep_sweep(member->values, SWEEP_ALL, adopted != nullptr ? checkpoint_list(adopted) : (struct span){});
+}
+
 bool member_annex_is_damaged(struct member *member, const struct checkpoint_reader *reader)
 {
-    uint32_t number = checkpoint_damaged_values(reader);
-    if (number == 0 || member->values == nullptr || !value_files_condemn(member->values, number))
+    if (member->values == nullptr ||
+        !value_files_condemn(member->values, value_files_number_of(member->values, checkpoint_damaged_values(reader))))
         return false;
     member_wake(member);
     return true;

@@ -4,13 +4,12 @@
  *
  *   u32 ANNEX_MAGIC, (u32 size, pieces)..., u32 0, u32 size of the list, u32 size of the filling, list, filling, frames
  *
- * The node that wrote it has the frames in its value files, and loads only what precedes them. */
+ * A node that has written or adopted it has the frames in its value files, and loads only what precedes them. */
 #ifndef LOCKSTEP_NODE_KERNEL_NODE_ANNEX_H
 #define LOCKSTEP_NODE_KERNEL_NODE_ANNEX_H
 
 #include "base/buffer.h"
 
-struct checkpoint_head;
 struct checkpoint_reader;
 struct member;
 
@@ -37,6 +36,8 @@ int member_annex_failure(const struct member *member);
 void member_annex_finish(struct member *member);
 void member_annex_end(struct member *member);
 
+/* Removes the value files that nothing needs, as after the removal of a checkpoint. */
+void member_sweep_values(struct member *member);
 /* A read of one of the member's checkpoints has failed. True: in a value file, which is now condemned. */
 bool member_annex_is_damaged(struct member *member, const struct checkpoint_reader *reader);
 
@@ -47,15 +48,14 @@ struct unpacking {
     struct buffer gathered, list;
     size_t wanted;
     uint64_t passed;                    /* bytes that go to the service before that; UINT64_MAX: all */
-    const struct checkpoint_head *head; /* NULL: the bytes are not from a file of this node */
+    bool has_files; /* the frames do not come, since the directory has their files */
     size_t listed_at;                   /* of the file whose frames come, in the list */
     uint32_t frames_left;
-    uint64_t stored_bytes; /* of frames */
 };
 
 /* These stand in the place of the service's restore_begin, restore_next and restore_end. The last two return 0,
  * ERROR_CORRUPT, ERROR_VERSION if this node has no value files, or an error of the disk. */
-void member_unpack_begin(struct member *member, const struct checkpoint_head *head);
+void member_unpack_begin(struct member *member, bool has_files);
 int member_unpack(struct member *member, struct span bytes);
 int member_unpack_end(struct member *member);
 void member_unpack_free(struct member *member);

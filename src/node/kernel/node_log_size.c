@@ -167,6 +167,7 @@ static void remove_older_checkpoints(struct member *member)
 {
     if (member->checkpoint_index > 0 && !member->checkpoint_is_damaged)
         (void)checkpoint_remove_others(member->node->disk, &member->checkpoint_head);
+    member_sweep_values(member);
 }
 
 static bool adoption_awaits_log(const struct member *member)

@@ -199,6 +199,8 @@ struct adopting {
     bool fails;                  /* LEAVE: no other holder is asked */
     bool full;                   /* the disk had no room for it */
     uint64_t asked;              /* bytes asked for */
+    uint64_t end;                /* of those that the writer wants in a row */
+    uint64_t annex_at;           /* in the holder's content, which is sent frame by frame from there on */
     int64_t retry_at_ns;
     uint32_t retries;
     struct checkpoint_writer *writer;

@@ -17,11 +17,6 @@ static int wait_for(struct member *member, size_t wanted, int (*take)(struct mem
     return OK;
 }
 
-static bool is_foreign(const struct unpacking *state)
-{
-    return state->head == nullptr || state->head->annex.size == 0;
-}
-
 /* The rest of the list begins behind that file. */
 static struct span present_file(const struct unpacking *state, struct listed_file *out)
 {
@@ -48,22 +43,10 @@ static int take_frames(struct member *member)
     struct listed_file file;
     const struct span rest = present_file(state, &file);
     int result = value_keep_take_frames(member->values, file.number, buffer_span(&state->gathered));
-    state->stored_bytes += state->gathered.size;
     state->frames_left -= (uint32_t)(state->gathered.size / CHECKPOINT_FRAME_CONTENT);
     if (state->frames_left == 0)
         state->listed_at = state->list.size - rest.size;
     return result == OK ? await_frames(member) : result;
-}
-
-/* An adopted checkpoint is durable by now, and the older ones keep the files of a state that is gone. */
-static void make_room(struct member *member)
-{
-    const struct checkpoint_head *head = member->unpacking.head;
-    struct disk *disk = member->node->disk;
-    if (head == nullptr || disk->room(disk) >= 2 * head->size + member->node->options->log_bytes)
-        return;
-    (void)checkpoint_remove_others(disk, head);
-    value_keep_sweep(member->values, true);
 }
 
 static int take_list(struct member *member)
@@ -73,10 +56,8 @@ static int take_list(struct member *member)
     buffer_clear(&state->list);
     if (!buffer_append(&state->list, state->gathered.data, state->gathered.size))
         return ERROR_NO_MEMORY;
-    if (is_foreign(state) && state->list.size > 0)
-        make_room(member);
-    int result = value_keep_take_list(member->values, buffer_span(&state->list));
-    return result != OK ? result : is_foreign(state) ? await_frames(member) : wait_for(member, 0, nullptr);
+    int result = value_keep_take_list(member->values, buffer_span(&state->list), state->has_files);
+    return result != OK ? result : state->has_files ? wait_for(member, 0, nullptr) : await_frames(member);
 }
 
 static int take_list_sizes(struct member *member)
@@ -103,17 +84,17 @@ static int take_magic(struct member *member)
     }
     if (member->values == nullptr)
         return ERROR_VERSION;
-    value_keep_begin_load(member->values, is_foreign(state));
+    value_keep_begin_load(member->values);
     return wait_for(member, SIZE_SIZE, take_size);
 }
 
-void member_unpack_begin(struct member *member, const struct checkpoint_head *head)
+void member_unpack_begin(struct member *member, bool has_files)
 {
     struct heap *heap = member->node->heap;
     bool may_be_wrapped = member->memory != nullptr && member->memory->cache.keeper.context != nullptr;
     member_unpack_free(member);
     member->unpacking = (struct unpacking){
-        .gathered.heap = heap, .list.heap = heap, .passed = may_be_wrapped ? 0 : UINT64_MAX, .head = head};
+        .gathered.heap = heap, .list.heap = heap, .passed = may_be_wrapped ? 0 : UINT64_MAX, .has_files = has_files};
     (void)wait_for(member, SIZE_SIZE, take_magic);
     member->service->restore_begin(member->service_self);
 }
@@ -170,5 +151,5 @@ void member_unpack_free(struct member *member)
         return;
     buffer_free(&state->gathered);
     buffer_free(&state->list);
-    *state = (struct unpacking){.stored_bytes = state->stored_bytes};
+    *state = (struct unpacking){};
 }

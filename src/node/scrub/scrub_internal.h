@@ -28,7 +28,7 @@ enum file_kind { FILE_IDENTITY, FILE_INVENTORY, FILE_GROUPS, FILE_JOINED, FILE_C
 struct scrub_file {
     enum file_kind kind;
     uint32_t group;  /* of a checkpoint or a value file */
-    uint64_t number; /* the index of a checkpoint, or the number of a segment or a value file */
+    uint64_t number; /* the index of a checkpoint, the number of a segment, or the serial of a value file */
     uint64_t start;  /* of a value file */
 };
 
@@ -155,6 +155,11 @@ static inline bool member_is_led(const struct member *member)
 static inline bool member_owes_pass(const struct member *member)
 {
     return member_scrub_of(member)->settled < member_scrub_of(member)->asked_marks;
+}
+
+static inline struct value_name scrub_values_name(const struct scrub_file *file)
+{
+    return (struct value_name){file->group, (uint32_t)file->number, file->start};
 }
 
 /* Would a start read the member's checkpoint file of that index? */

@@ -36,7 +36,7 @@ void scrub_file_name(const struct scrub_file *file, char out[DISK_NAME_SIZE_MAX]
     if (file->kind == FILE_CHECKPOINT || file->kind == FILE_POINT)
         checkpoint_file_name(out, file->group, file->number);
     else if (file->kind == FILE_VALUES)
-        value_name_print(out, (struct value_name){file->group, (uint32_t)file->number, file->start});
+        value_name_print(out, scrub_values_name(file));
     else if (file->kind == FILE_SEGMENT)
         wal_segment_name(out, (uint32_t)file->number);
     else
@@ -56,9 +56,9 @@ static void list_file(struct node *node, enum file_kind kind, uint32_t group, ui
 static void list_values(struct node *node, const struct value_files *values)
 {
     struct reading *reading = reading_of(node);
-    for (struct value_file_status file = {0}; values != NULL && value_files_from(values, file.name.number + 1, &file);)
+    for (struct value_file_status file = {0}; values != NULL && value_files_from(values, file.number + 1, &file);)
         (void)array_append(node->heap, &reading->files, &reading->file_count, &reading->file_capacity,
-                           (struct scrub_file){FILE_VALUES, file.name.group, file.name.number, file.name.start});
+                           (struct scrub_file){FILE_VALUES, file.name.group, file.name.serial, file.name.start});
 }
 
 /* 0 if it holds no values any more, or is known to be damaged. */
@@ -66,9 +66,10 @@ static uint64_t bytes_of_values(const struct node *node, const struct scrub_file
 {
     const struct member *member = node_member_of(node, file->group);
     struct value_file_status found;
-    bool is_used = member != NULL && member->values != NULL &&
-                   value_files_from(member->values, (uint32_t)file->number, &found) &&
-                   found.name.number == file->number && !found.is_condemned;
+    uint32_t number = member != NULL && member->values != NULL
+                          ? value_files_number_of(member->values, scrub_values_name(file))
+                          : 0;
+    bool is_used = number != 0 && value_files_from(member->values, number, &found) && !found.is_condemned;
     return is_used ? found.written_bytes : 0;
 }
 

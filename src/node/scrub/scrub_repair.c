@@ -95,14 +95,14 @@ static bool replace_checkpoint(struct node *node, const struct repair *repair)
 static bool replace_values(struct node *node, const struct repair *repair)
 {
     struct member *member = node_member_of(node, repair->file.group);
-    uint32_t number = (uint32_t)repair->file.number;
+    const struct value_name name = scrub_values_name(&repair->file);
     if (member == NULL || member->values == NULL)
         return true;
     member_wake(member);
-    if (value_files_condemn(member->values, number) || member->adopting.phase != ADOPT_NONE ||
+    if (value_files_condemn(member->values, value_files_number_of(member->values, name)) || member->adopting.phase != ADOPT_NONE ||
         member->checkpointing.writer != NULL)
         return false;
-    if (value_keep_is_listed(member->values, member->checkpoint_index, number)) {
+    if (value_keep_is_listed(member->values, member->checkpoint_index, name)) {
         member->checkpoint_is_damaged = true;
         member->cutting.asked |= member_may_save(member);
         urge(member, repair);
@@ -110,13 +110,13 @@ static bool replace_values(struct node *node, const struct repair *repair)
     }
     if (!member->checkpoint_is_damaged && !member->kept.awaits_checkpoint &&
         checkpoint_remove_others(node->disk, &member->checkpoint_head) == OK)
-        value_keep_sweep(member->values, false);
+        member_sweep_values(member);
     return true;
 }
 
 void scrub_values_are_damaged(struct node *node, struct value_name name)
 {
-    scrub_repair_begin(node, &(struct scrub_file){FILE_VALUES, name.group, name.number, name.start}, ERROR_CORRUPT);
+    scrub_repair_begin(node, &(struct scrub_file){FILE_VALUES, name.group, name.serial, name.start}, ERROR_CORRUPT);
 }
 
 /* ---- segments ---- */
@@ -150,7 +150,7 @@ static bool replace_segment(struct node *node, const struct repair *repair)
 
 static bool is_same(const struct scrub_file *a, const struct scrub_file *b)
 {
-    return a->kind == b->kind && a->group == b->group && a->number == b->number;
+    return a->kind == b->kind && a->group == b->group && a->number == b->number && a->start == b->start;
 }
 
 void scrub_repair_begin(struct node *node, const struct scrub_file *file, int error)

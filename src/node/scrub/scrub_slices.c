@@ -164,12 +164,16 @@ static void take_slice(struct member *member, const struct delivery *delivery, s
     struct scrub *scrub = scrub_of(node);
     struct member_scrub *state = member_scrub_of(member);
     const struct service_place from = {load_u32(argument.data), load_u64(argument.data + 4),
-                                       load_u64(argument.data + 12)};
+                                       load_u64(argument.data + 12), delivery->level >= LEVEL_PLACES};
     uint32_t bytes = load_u32(argument.data + 20);
     bool is_first = from.table == 0 && from.position == 0 && from.offset == 0;
     if (bytes == 0 || bytes > SLICE_BYTES_MAX)
         return;
     const struct service_slice slice = member->service->slice(member->service_self, from, bytes);
+    if (slice.is_unknown) {
+        state->is_open = false;
+        return;
+    }
     if (is_first)
         state->comparison = ++scrub->counters.comparisons;
     else if (!state->is_open)

@@ -66,7 +66,7 @@ enum succession_message {
     READ_ASK,
     READ_INDEX,
     SAY_SUSPENDED, /* of a seat. It can only hasten its sender's LEAVE */
-    SUCCESSION_MESSAGES_END
+    SUCCESSION_MESSAGES_END /* which the kernel uses for chunks */
 };
 
 enum fill_want {

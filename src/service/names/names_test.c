@@ -536,7 +536,7 @@ static void one_slice_differs_where_a_value_does(void **state)
         assert_true(slice.bytes < 1200);
     }
     assert_true(slices > 30 && differing == 1);
-    assert_true(names_service.slice(rig.self, (struct service_place){UINT32_MAX, UINT64_MAX, 1}, 1).is_last);
+    assert_true(names_service.slice(rig.self, (struct service_place){UINT32_MAX, UINT64_MAX, .offset = 1}, 1).is_last);
     rig_close(&other);
 }
 

@@ -2,10 +2,14 @@
  *
  * A place is a database, a hash, and an offset in the value of the key with that hash: bytes of a string, or items of
  * a row. So a slice ends inside a large value too. The hash of a key is the same on all members, and the digests of the
- * entries are added, so neither the layout of a table nor the order of equal hashes counts. */
+ * entries are added, so neither the layout of a table nor the order of equal hashes counts.
+ *
+ * A digest by hashes takes those that the stubs of cold values have. It reads only a very long string, and the leaves
+ * at which a slice begins and ends. */
 #include "service/kv/kv_state.h"
 
 enum { ENTRY_COST_BYTES = 64, ITEM_COST_BYTES = 16 }; /* beside their own bytes */
+enum { HASHED_STRING_BYTES_MAX = 1 << 20, WHOLE_ROW_BYTES_MAX = 4096 }; /* which a slice does not cut */
 #define NOTHING_LEFT UINT64_MAX
 
 static uint64_t mix_bytes(uint64_t digest, struct span bytes)
@@ -41,7 +45,31 @@ static uint64_t take_row(const struct items *row, uint64_t rank, uint64_t bytes,
     return taken < bytes || rank >= count ? NOTHING_LEFT : rank;
 }
 
-static uint64_t take_entry(struct kv *kv, const struct entry *entry, uint64_t offset, uint64_t bytes,
+static uint64_t take_hashes(struct kv *kv, const struct entry *entry, uint64_t offset, uint64_t bytes,
+                            struct service_slice *part)
+{
+    struct cold_value *value = entry_cold_value(entry);
+    if (entry->type != TYPE_STRING) {
+        const struct items row = entry_items(kv, entry);
+        const struct items_part taken = items_digest_from(&row, kv->spec->hash_key, offset,
+                                                          items_bytes(&row) > WHOLE_ROW_BYTES_MAX ? bytes : UINT64_MAX);
+        part->digest = hash_mix(hash_mix(part->digest, items_count(&row)), taken.digest);
+        part->bytes += taken.bytes;
+        part->is_unknown = taken.is_damaged;
+        return taken.end < items_count(&row) ? taken.end : NOTHING_LEFT;
+    }
+    if (entry_value_size(entry) > HASHED_STRING_BYTES_MAX) {
+        part->is_unknown = value != NULL && !cold_try_warm(&kv->cold, value);
+        return part->is_unknown ? NOTHING_LEFT : take_string(entry_string(kv, entry), offset, bytes, part);
+    }
+    const struct span string = value == NULL ? entry_string(kv, entry) : (struct span){0};
+    part->digest = hash_mix(part->digest,
+                            value != NULL ? value->hash : hash_keyed(kv->spec->hash_key, string.data, string.size));
+    part->bytes += entry_value_size(entry);
+    return NOTHING_LEFT;
+}
+
+static uint64_t take_entry(struct kv *kv, const struct entry *entry, uint64_t offset, uint64_t bytes, bool by_hashes,
                            struct service_slice *slice)
 {
     struct service_slice part = {.digest = mix_bytes(entry->version, entry_key(entry)),
@@ -49,8 +77,10 @@ static uint64_t take_entry(struct kv *kv, const struct entry *entry, uint64_t of
     struct items row = entry_items(kv, entry);
     part.digest = hash_mix(part.digest, (uint64_t)entry_deadline_ms(entry));
     part.digest = hash_mix(part.digest, (uint64_t)entry->use << 16 | (uint64_t)entry->type << 8 | entry->encoding);
-    uint64_t rest = entry->type == TYPE_STRING ? take_string(entry_string(kv, entry), offset, bytes, &part)
-                                               : take_row(&row, offset, bytes, &part);
+    uint64_t rest = by_hashes                    ? take_hashes(kv, entry, offset, bytes, &part)
+                    : entry->type == TYPE_STRING ? take_string(entry_string(kv, entry), offset, bytes, &part)
+                                                 : take_row(&row, offset, bytes, &part);
+    slice->is_unknown |= part.is_unknown;
     slice->digest += part.digest;
     slice->bytes += part.bytes;
     return rest;
@@ -58,7 +88,7 @@ static uint64_t take_entry(struct kv *kv, const struct entry *entry, uint64_t of
 
 /* Goes on at slice->next, and moves that. True: the database is at its end. The position never falls, even if a key has
  * changed in memory and so lies at the wrong place. */
-static bool take_database(struct kv *kv, uint64_t bytes, struct service_slice *slice)
+static bool take_database(struct kv *kv, uint64_t bytes, bool by_hashes, struct service_slice *slice)
 {
     struct service_place *at = &slice->next;
     const struct table *table = kv->databases[at->table]->table;
@@ -82,7 +112,7 @@ static bool take_database(struct kv *kv, uint64_t bytes, struct service_slice *s
                 return false;
             allowed = bytes - slice->bytes;
         }
-        uint64_t own_rest = take_entry(kv, entry, at->offset, allowed, slice);
+        uint64_t own_rest = take_entry(kv, entry, at->offset, allowed, by_hashes, slice);
         rest = own_rest < rest ? own_rest : rest;
     }
     at->offset = rest;
@@ -95,9 +125,10 @@ struct service_slice kv_slice(void *self, struct service_place from, uint64_t by
     struct service_slice slice = {.digest = (uint64_t)kv->now_ns, .next = from};
     if (from.table == 0 && from.position == 0 && from.offset == 0)
         slice.digest += kv_gone_digest(kv);
-    while (slice.next.table < KV_ALL_DATABASES && slice.bytes < bytes && take_database(kv, bytes, &slice))
+    while (slice.next.table < KV_ALL_DATABASES && slice.bytes < bytes && take_database(kv, bytes, from.by_hashes, &slice))
         slice.next = (struct service_place){.table = slice.next.table + 1};
     slice.is_last = slice.next.table >= KV_ALL_DATABASES;
+    slice.next.by_hashes = from.by_hashes;
     return slice;
 }
 

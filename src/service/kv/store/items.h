@@ -86,6 +86,15 @@ enum { ITEMS_KEY_START_MIN = 64 };
 /* Folds the items into a digest, whatever blocks they lie in. It counts as no work, and needs no disk. */
 uint64_t items_digest(const struct items *items, const uint64_t hash_key[2], uint64_t digest);
 
+/* The same of the items from a rank on, until they have at least `bytes`. It may read the blocks at both ends. */
+struct items_part {
+    uint64_t digest, bytes;
+    uint64_t end;    /* the rank behind them */
+    bool is_damaged; /* one of those blocks is, and the rest means nothing */
+};
+struct items_part items_digest_from(const struct items *items, const uint64_t hash_key[2], uint64_t rank,
+                                    uint64_t bytes);
+
 /* In a row of ascending keys: `rank` is that of the first item whose key is not less, or the count. True when its key
  * is equal; then it is in `found`, unless that is NULL. */
 bool items_search(const struct items *items, const struct item_key *key, uint64_t *rank, struct item *found);

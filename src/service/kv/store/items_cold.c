@@ -30,16 +30,19 @@ static uint64_t base_to(uint64_t exponent)
     return power;
 }
 
+static uint64_t add_item(uint64_t digest, struct item item, const uint64_t hash_key[2])
+{
+    uint64_t hash = hash_keyed(hash_key, item.key.data, item.key.size + item.value.size);
+    return multiply_add(digest, BASE, hash_mix(item.key.size, hash));
+}
+
 static uint64_t digest_of(const struct item_node *node, const uint64_t hash_key[2])
 {
     if (node->is_stub)
         return as_stub(node)->value.hash;
     uint64_t digest = 0;
-    for (size_t place = 0; place < node->count && node->height == 0; place++) {
-        struct item item = leaf_item(node, place);
-        uint64_t hash = hash_keyed(hash_key, item.key.data, item.key.size + item.value.size);
-        digest = multiply_add(digest, BASE, hash_mix(item.key.size, hash));
-    }
+    for (size_t place = 0; place < node->count && node->height == 0; place++)
+        digest = add_item(digest, leaf_item(node, place), hash_key);
     for (size_t place = 0; place < node->count && node->height > 0; place++) {
         const struct item_child *child = &as_branch(node)->children[place];
         digest = multiply_add(digest, base_to(child->count), digest_of(child->node, hash_key));
@@ -70,6 +73,39 @@ struct items_residence items_residence_at(const struct items *items, uint64_t ra
     struct item_node *root = items->root, *leaf = *link_at(&root, &within);
     return (struct items_residence){rank - within + leaf->count, bytes_below(leaf),
                                     leaf->is_stub ? &as_stub(leaf)->value : nullptr};
+}
+
+/* A leaf is taken without a look only if each of its items would be taken. */
+static void digest_leaf(const struct item_node *leaf, size_t place, const uint64_t hash_key[2], uint64_t bytes,
+                        struct items_part *part)
+{
+    enum { ITEM_COST_BYTES = 16 }; /* beside its own */
+    uint64_t all = as_leaf(leaf)->size + (uint64_t)ITEM_COST_BYTES * leaf->count;
+    if (place == 0 && (leaf->count == 1 || all <= bytes - part->bytes)) {
+        part->digest = multiply_add(part->digest, base_to(leaf->count), digest_of(leaf, hash_key));
+        part->bytes += all;
+        part->end += leaf->count;
+        return;
+    }
+    part->is_damaged = leaf->is_stub && !cold_try_warm(as_stub(leaf)->cold, &as_stub(leaf)->value);
+    if (!part->is_damaged)
+        leaf = leaf_fetch(leaf);
+    for (; !part->is_damaged && place < leaf->count && part->bytes < bytes; place++, part->end++) {
+        part->digest = add_item(part->digest, leaf_item(leaf, place), hash_key);
+        part->bytes += leaf_offset(as_leaf(leaf), place + 1) - leaf_offset(as_leaf(leaf), place) + ITEM_COST_BYTES;
+    }
+}
+
+struct items_part items_digest_from(const struct items *items, const uint64_t hash_key[2], uint64_t rank,
+                                    uint64_t bytes)
+{
+    struct items_part part = {.end = rank};
+    while (!part.is_damaged && part.end < items_count(items) && part.bytes < bytes) {
+        uint64_t place = part.end;
+        struct item_node *root = items->root, *leaf = *link_at(&root, &place);
+        digest_leaf(leaf, (size_t)place, hash_key, bytes, &part);
+    }
+    return part;
 }
 
 /* A shared branch is written to here, but it has the same items afterwards. */
