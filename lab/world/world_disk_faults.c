@@ -252,6 +252,8 @@ void world_disk_hurt_files(struct world_disk *disk, uint32_t files, uint64_t dra
         }
         for (uint64_t block = 0; file != NULL && block < file->seen.size; block += DISK_ALIGNMENT)
             (void)world_disk_flip(disk, file->name, block + random_below(&random, 4), (unsigned)i);
+        /* A start reads no value file, so this stays unnoticed as decay does. */
+        disk->medium.ill |= file != NULL && strncmp(file->name, "values-", strlen("values-")) == 0;
     }
 }
 

@@ -11,7 +11,7 @@
 #include "base/hash.h"
 #include "base/heap_system.h"
 #include "base/test_seed.h"
-#include "storage/value_files.h"
+#include "storage/value_keep.h"
 #include "testing/disk_testing.h"
 
 enum { FILE_BYTES = 64 << 10, VALUES = 300, VALUE_BYTES_MAX = 200000 };
@@ -83,7 +83,7 @@ static int read_back(const struct value *value)
     /* Fetching ahead finds the same. The disk of the tests fills the memory before it completes. */
     struct value_fetch fetch;
     if (disk.pending_count < DISK_TESTING_PENDING_MAX / 2 &&
-        value_files_fetch(files, value->place, value->size, 0, &fetch) >= 0) {
+        value_files_fetch(files, value->place, value->size, UINT32_MAX, &fetch) >= 0) {
         memset(out, 0, value->size);
         assert_int_equal(value_fetch_copy(&fetch, out), result == OK);
         assert_true(result != OK || span_equal(span_of(out, value->size), bytes_of(value)));
@@ -96,7 +96,8 @@ static void complete_one(void)
 {
     int status;
     uint64_t token = disk_testing_complete(&disk, (uint32_t)random_below(&dice, disk.pending_count), &status);
-    (void)value_files_complete(files, token, status);
+    if (!value_home_complete(&home, token))
+        (void)value_files_complete(files, token, status);
 }
 
 static void values_come_back_whatever_the_writes_do(void **)
@@ -153,7 +154,7 @@ static void a_damaged_value_is_never_returned(void **)
     for (size_t i = 0; i < 3; i++)
         assert_true(put(&values[i], DISK_ALIGNMENT - 4));
     value_files_flush(files);
-    struct disk_testing_file *file = disk_testing_file(&disk, "values-7-0-1.tmp");
+    struct disk_testing_file *file = disk_testing_file(&disk, "values-7-0-1");
     const size_t size = DISK_ALIGNMENT;
     for (uint8_t *byte = file->seen + size; byte < file->seen + 2 * size; byte++) {
         *byte ^= 4;
@@ -161,8 +162,8 @@ static void a_damaged_value_is_never_returned(void **)
         assert_int_equal(read_back(&values[2]), OK);
         *byte ^= 4;
     }
-    assert_true(value_block_is_whole(file->name, 0, file->seen));
-    assert_false(value_block_is_whole("values-7-1-1.tmp", 0, file->seen));
+    assert_true(value_blocks_are_whole(value_seed(file->name), 0, file->seen, size));
+    assert_false(value_blocks_are_whole(value_seed("values-7-1-1"), 0, file->seen, size));
     memcpy(file->seen + size, file->seen, size); /* a whole block at the wrong place */
     assert_int_equal(read_back(&values[1]), ERROR_CORRUPT);
     file->bad[0] = true;
@@ -181,7 +182,7 @@ static void the_last_room_on_the_disk_is_left_to_the_log(void **)
         assert_int_equal(read_back(&values[i]), OK);
 }
 
-static void a_start_removes_only_value_files(void **)
+static void a_sweep_removes_only_what_it_is_to(void **)
 {
     uint32_t handle;
     assert_int_equal(disk.door.open(&disk.door, "identity", true, &handle), OK);
@@ -189,10 +190,16 @@ static void a_start_removes_only_value_files(void **)
         assert_true(put(&values[i], 10000));
     value_files_destroy(files, false);
     assert_true(disk_testing_bytes(&disk) > (size_t)2 * FILE_BYTES);
-    value_home_sweep(&home);
+    files = value_files_create(&home, 8);
+    value_keep_sweep(files, SWEEP_ALL, (struct span){});
+    value_files_destroy(files, false);
+    files = value_files_create(&home, 7);
+    home.start = UINT64_C(1) << VALUE_START_NODE_SHIFT;
+    value_keep_sweep(files, SWEEP_OWN, (struct span){});
+    assert_true(disk_testing_bytes(&disk) > (size_t)2 * FILE_BYTES);
+    value_keep_sweep(files, SWEEP_ALL, (struct span){});
     assert_int_equal(disk_testing_bytes(&disk), 0);
     assert_non_null(disk_testing_file(&disk, "identity"));
-    files = value_files_create(&home, 7);
 }
 
 int main(void)
@@ -203,7 +210,7 @@ int main(void)
         TEST(the_files_take_at_most_twice_the_values),
         TEST(a_damaged_value_is_never_returned),
         TEST(the_last_room_on_the_disk_is_left_to_the_log),
-        TEST(a_start_removes_only_value_files),
+        TEST(a_sweep_removes_only_what_it_is_to),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -289,6 +289,93 @@ static void nobody_can_tell_which_leaves_are_cold(void **)
     compare_with_twin(draw_of_rows);
 }
 
+static void compare_slices(void)
+{
+    const uint64_t bytes = 1 + random_below(&dice, 20000);
+    for (struct service_slice own = {.next.by_hashes = true}; !own.is_last;) {
+        const struct service_slice theirs = kv_service.slice(twin->kv, own.next, bytes);
+        own = kv_service.slice(cold->kv, own.next, bytes);
+        assert_true(own.digest == theirs.digest && own.bytes == theirs.bytes && own.next.offset == theirs.next.offset);
+    }
+}
+
+/* The state is loaded again from each checkpoint, in pieces of any size between which values go cold. */
+static void checkpoints_with_places_read_nothing(void **)
+{
+    struct buffer written = {.heap = twin->other};
+    char line[LINE_SIZE];
+    both("CONFIGURE script-max-steps 100000");
+    cold->kv->memory.cache.writes_places = true;
+    for (unsigned round = 0; round < 60; round++) {
+        for (unsigned step = 0; step < 100; step++) {
+            (step % 4 == 0 ? draw_of_strings : draw_of_rows)(line);
+            both(line);
+            if (random_chance(&dice, 1, 10))
+                (void)kv_service.tidy(cold->kv);
+        }
+        compare_slices();
+        shelf.reads = written.size = 0;
+        kv_test_checkpoint(cold, &written, 1 + (size_t)random_below(&dice, 20000));
+        kv_service.restore_begin(cold->kv);
+        for (struct span rest = buffer_span(&written); rest.size > 0;) {
+            size_t size = 1 + (size_t)random_below(&dice, rest.size < 3000 ? rest.size : 3000);
+            assert_true(kv_service.restore_next(cold->kv, span_of(span_take(&rest, size), size)));
+            if (round % 2 == 0)
+                tidy();
+        }
+        assert_true(kv_service.restore_end(cold->kv));
+        assert_int_equal(shelf.reads, 0);
+        assert_int_equal(kv_service.digest(cold->kv), kv_service.digest(twin->kv));
+    }
+    assert_true(cold->kv->memory.cache.places > 100);
+}
+
+static void a_long_row_leaves_the_memory_while_it_is_loaded(void **)
+{
+    enum { COUNT = 5000, PIECE_BYTES = 20000 };
+    struct buffer written = {.heap = twin->other};
+    const uint64_t empty_bytes = heap_used(cold->heap);
+    repeat(COUNT, "RPUSH list ~~~");
+    kv_test_checkpoint(twin, &written, 1 << 20);
+    kv_service.restore_begin(cold->kv);
+    for (struct span rest = buffer_span(&written); rest.size > 0;) {
+        size_t size = rest.size < PIECE_BYTES ? rest.size : PIECE_BYTES;
+        assert_true(kv_service.restore_next(cold->kv, span_of(span_take(&rest, size), size)));
+        tidy();
+        assert_in_range(heap_used(cold->heap) - empty_bytes, 0, COUNT * 900 / 4);
+    }
+    assert_true(kv_service.restore_end(cold->kv));
+    both("LINDEX list 2500");
+}
+
+/* The other member is ahead, so the values have other ranks there. */
+static void another_member_has_the_bytes_of_a_damaged_value(void **)
+{
+    static const char *const forms[][2] = {{"SET k ~", "SET other 1"},       {"HSET k f ~", "EXPIRE k 100"},
+                                           {"RPUSH k ~##", "LPUSH k first"}, {"RPUSH k ~##", "RPUSH k last"},
+                                           {"HSET k #### ~", "HSET k a 1 b 2 c 3 d 4 e 5 f 6 g 7"}};
+    struct buffer lent = {.heap = twin->other};
+    const struct cold_keeper *keeper = &twin->kv->memory.cache.keeper;
+    for (size_t form = 0; form < sizeof forms / sizeof forms[0]; form++) {
+        const uint64_t before = shelf.last;
+        repeat(500, forms[form][0]);
+        tidy();
+        const uint64_t place = (before + 1 + shelf.last) / 2;
+        shelf.is_damaged[place] = cold->kv->memory.cache.reclaims = true;
+        shelf.leaving_below = shelf.last + 1;
+        tidy();
+        assert_int_equal(shelf.lacked_place, place);
+        (void)kv_test_run(twin, forms[form][1]);
+        buffer_clear(&lent);
+        assert_true(keeper->lend(keeper->context, buffer_span(&shelf.lacked), &lent));
+        assert_true(span_equal(buffer_span(&lent), buffer_span(&shelf.values[place])));
+        (void)kv_test_run(twin, "SET k changed");
+        assert_false(keeper->lend(keeper->context, buffer_span(&shelf.lacked), &lent));
+        (void)kv_test_run(twin, "FLUSHALL");
+        (void)kv_test_run(cold, "FLUSHALL");
+    }
+}
+
 int main(void)
 {
 #define TEST(function) cmocka_unit_test_setup_teardown(function, set_up, tear_down)
@@ -301,6 +388,9 @@ int main(void)
         TEST(all_values_leave_the_places_that_are_leaving),
         TEST(nobody_can_tell_which_strings_are_cold),
         TEST(nobody_can_tell_which_leaves_are_cold),
+        TEST(checkpoints_with_places_read_nothing),
+        TEST(a_long_row_leaves_the_memory_while_it_is_loaded),
+        TEST(another_member_has_the_bytes_of_a_damaged_value),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

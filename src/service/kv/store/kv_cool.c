@@ -200,7 +200,7 @@ static bool cool_loaded_row(struct kv *kv)
 {
     struct kv_restore *restore = &kv->restore;
     for (int left = PIECE_ENTRIES; left > 0; left--) {
-        if (!is_crowded(kv) || restore->cooled_rank >= items_count(&restore->row))
+        if (!is_crowded(kv) || restore->db == KV_OWN || restore->cooled_rank >= items_count(&restore->row))
             return false;
         struct items_residence at = items_residence_at(&restore->row, restore->cooled_rank);
         bool stays = at.value != nullptr || at.bytes < kv->memory.cache.value_bytes_min;

@@ -10,7 +10,10 @@ enum { PLACES = 1 << 19 };
 /* No place is used twice. */
 static struct shelf {
     struct buffer values[PLACES];
-    bool is_taken[PLACES];
+    bool is_taken[PLACES], is_damaged[PLACES];
+    struct buffer kept[PLACES]; /* for checkpoints */
+    struct buffer lacked;       /* the last description, */
+    uint64_t lacked_place;      /* and its place */
     uint32_t wanted_in[PLACES], round;
     uint64_t last, leaving_below, reads;
     uint64_t wishes, unforeseen_reads; /* of places that were not wanted in this round */
@@ -32,7 +35,7 @@ static uint64_t put(void *, struct span value)
 
 static void read_value(void *, uint64_t place, uint8_t *out, size_t size)
 {
-    assert_true(shelf.is_taken[place] && shelf.values[place].size == size);
+    assert_true(shelf.is_taken[place] && !shelf.is_damaged[place] && shelf.values[place].size == size);
     if (size > 0)
         memcpy(out, shelf.values[place].data, size);
     shelf.reads++;
@@ -58,11 +61,41 @@ static bool is_leaving(void *, uint64_t place)
     return place < shelf.leaving_below;
 }
 
+static bool try_read(void *, uint64_t place, uint8_t *out, size_t size)
+{
+    if (!shelf.is_damaged[place])
+        read_value(nullptr, place, out, size);
+    return !shelf.is_damaged[place];
+}
+
+static void lack(void *, uint64_t place, size_t, struct span description)
+{
+    shelf.lacked_place = place;
+    buffer_clear(&shelf.lacked);
+    assert_true(buffer_append(&shelf.lacked, description.data, description.size));
+}
+
+static void keep(void *, uint64_t place, size_t size)
+{
+    shelf.kept[place].heap = shelf.heap;
+    buffer_clear(&shelf.kept[place]);
+    assert_true(shelf.is_taken[place] && buffer_append(&shelf.kept[place], shelf.values[place].data, size));
+}
+
+static uint64_t claim(void *, uint64_t place, size_t size)
+{
+    uint64_t claimed = 0;
+    assert_true(shelf.kept[place].heap != nullptr && shelf.kept[place].size == size);
+    while (claimed == 0)
+        claimed = put(nullptr, buffer_span(&shelf.kept[place]));
+    return claimed;
+}
+
 static const struct cold_door *shelf_open(struct heap *heap, uint64_t seed)
 {
-    static const struct cold_door door = {nullptr, put, read_value, want, release, is_leaving};
+    static const struct cold_door door = {nullptr, put, read_value, want, release, is_leaving, try_read, lack, keep, claim};
     memset(&shelf, 0, sizeof shelf);
-    shelf.heap = heap;
+    shelf.heap = shelf.lacked.heap = heap;
     random_seed(&shelf.dice, seed);
     return &door;
 }
