@@ -21,8 +21,13 @@ class Failure(Exception):
 
 class System(Protocol):
     name: str
+    folder: str  # of its data
+    processes: list[subprocess.Popen[bytes]]
     ports: list[int]
     reach: list[str]  # options that its clients need
+
+    def start(self) -> None:
+        """Returns when it serves."""
 
     def port(self) -> int:
         """Of the server that takes writes."""
@@ -42,6 +47,9 @@ class Bench(Protocol):
 
     def compiled(self, name: str, *libraries: str) -> str:
         """The program that is made of bench/NAME.c."""
+
+    def output(self, command: list[str]) -> str:
+        """Of a program that must succeed."""
 
     def figures(self, command: list[str]) -> dict[str, float]:
         """Of a load, from its line of name=value pairs."""

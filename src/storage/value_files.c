@@ -1,4 +1,4 @@
-/* Putting, reading and releasing values (value_files.h). */
+/* Putting and releasing values (value_files.h). */
 #include "storage/value_files_internal.h"
 
 #include <string.h>
@@ -15,7 +15,6 @@ enum {
     BATCHES_A_FILE_MIN = 4,
     FILES_WANTED = 64, /* each takes a descriptor, so files get larger as the data does */
     FILE_BYTES_MAX = 1 << 30,
-    SCRATCH_BYTES = 64 << 10,
     SPARED_FILES = 4, /* of room on the disk, which is left to the log */
 };
 
@@ -56,7 +55,7 @@ struct value_file *value_file_find(const struct value_files *files, uint32_t num
     return rank < files->figures.files && files->list[rank].number == number ? &files->list[rank] : nullptr;
 }
 
-static struct value_file *file_of(const struct value_files *files, uint64_t place)
+struct value_file *value_file_of(const struct value_files *files, uint64_t place)
 {
     struct value_file *file = value_file_find(files, value_place_number(place));
     invariant(file != nullptr, "VALUES a file stays while it has a place");
@@ -67,7 +66,7 @@ struct value_file *value_file_enter(struct value_files *files)
 {
     struct value_home *home = files->home;
     if (home->scratch == nullptr)
-        home->scratch = disk_memory(home->heap, SCRATCH_BYTES, &home->scratch_block);
+        home->scratch = disk_memory(home->heap, VALUE_SCRATCH_BYTES, &home->scratch_block);
     if (home->last_number == UINT32_MAX || home->scratch == nullptr ||
         !array_reserve(home->heap, &files->list, &files->capacity, files->figures.files + 1))
         return nullptr;
@@ -94,6 +93,13 @@ void value_home_remove(struct value_home *home, struct value_name name)
     value_name_print(text, name);
     const struct disk_request request = {.op = DISK_REMOVE, .name = text, .token = disk_token(DISK_TOKEN_VALUES, 0)};
     home->removals += home->disk->submit(home->disk, &request) == DISK_PENDING;
+}
+
+void value_home_free(struct value_home *home)
+{
+    for (size_t i = 0; i < VALUE_WINDOWS; i++)
+        heap_free(home->heap, home->windows[i].block);
+    heap_free(home->heap, home->scratch_block);
 }
 
 bool value_home_complete(struct value_home *home, uint64_t token)
@@ -202,7 +208,7 @@ static void end_write(struct value_files *files, int status)
     files->figures.failure = status;
     if (status != OK)
         return;
-    struct value_file *file = file_of(files, files->writing.place);
+    struct value_file *file = value_file_of(files, files->writing.place);
     file->written_bytes += files->writing.size;
     heap_free(files->home->heap, files->writing.block);
     files->writing = (struct batch){};
@@ -231,7 +237,7 @@ static void close_batch(struct value_files *files)
     size_t padding = in_blocks(batch->size) - batch->size;
     memset(batch->bytes + batch->size, 0, padding);
     batch->size += padding;
-    struct value_file *file = file_of(files, batch->place);
+    struct value_file *file = value_file_of(files, batch->place);
     value_file_grow(files, file, padding);
     value_blocks_seal(file->seed, offset_of(batch->place), batch->bytes, batch->size);
     hash_frames(files, file, batch);
@@ -247,7 +253,7 @@ void value_files_flush(struct value_files *files)
         return;
     struct disk *disk = files->home->disk;
     const struct disk_request request = {.op = DISK_WRITE_DURABLE,
-                                         .handle = file_of(files, files->writing.place)->handle,
+                                         .handle = value_file_of(files, files->writing.place)->handle,
                                          .offset = offset_of(files->writing.place),
                                          .data = files->writing.bytes,
                                          .size = files->writing.size,
@@ -333,88 +339,17 @@ uint64_t value_files_put(struct value_files *files, struct span value)
         if (batch->size % DISK_ALIGNMENT == VALUE_BLOCK_CONTENT)
             batch->size = in_blocks(batch->size);
     }
-    struct value_file *file = file_of(files, place);
+    struct value_file *file = value_file_of(files, place);
     value_file_grow(files, file, batch->place + batch->size - place);
     value_file_count_place(files, file, size);
     return place;
-}
-
-/* ---- reading ---- */
-
-/* The block in which a place lies, if it is still in a batch. A value lies in one batch. */
-static const uint8_t *block_in_memory(const struct value_files *files, uint64_t place)
-{
-    const struct batch *batch = place - files->filling.place < files->filling.size ? &files->filling : &files->writing;
-    uint64_t offset = place - batch->place;
-    return offset < batch->size ? batch->bytes + offset / DISK_ALIGNMENT * DISK_ALIGNMENT : nullptr;
-}
-
-int value_files_read(struct value_files *files, uint64_t place, uint8_t *out, size_t size)
-{
-    struct value_home *home = files->home;
-    const struct value_file *file = file_of(files, place);
-    size_t skipped = offset_of(place) % DISK_ALIGNMENT;
-    invariant(file->is_open, "VALUES a claimed place is not read before its file is there");
-    if (block_in_memory(files, place) != nullptr) {
-        value_blocks_copy(block_in_memory(files, place), skipped, out, size);
-        return OK;
-    }
-    for (uint64_t offset = offset_of(place) - skipped; size > 0; skipped = 0) {
-        size_t piece = (size_t)smaller(blocks_size(skipped + size), SCRATCH_BYTES);
-        size_t count = (size_t)smaller(size, piece / DISK_ALIGNMENT * VALUE_BLOCK_CONTENT - skipped);
-        int result = home->disk->read(home->disk, file->handle, offset, home->scratch, piece);
-        if (result != OK && result != ERROR_INVALID) /* with that one, the file has lost its end */
-            return result;
-        if (result != OK || !value_blocks_are_whole(file->seed, offset, home->scratch, piece))
-            return ERROR_CORRUPT;
-        value_blocks_copy(home->scratch, skipped, out, count);
-        out += count;
-        size -= count;
-        offset += piece;
-    }
-    return OK;
-}
-
-int value_files_fetch(struct value_files *files, uint64_t place, size_t size, uint64_t token, struct value_fetch *out)
-{
-    struct value_home *home = files->home;
-    const struct value_file *file = file_of(files, place);
-    size_t skipped = offset_of(place) % DISK_ALIGNMENT, all = blocks_size(skipped + size);
-    if (size == 0 || block_in_memory(files, place) != nullptr)
-        return ERROR_NOT_FOUND;
-    struct value_fetch fetch = {.place = place, .size = (uint32_t)size, .seed = file->seed};
-    fetch.bytes = disk_memory(home->heap, all, &fetch.block);
-    if (fetch.bytes == nullptr)
-        return ERROR_NO_MEMORY;
-    const struct disk_request request = {.op = DISK_READ,
-                                         .handle = file->handle,
-                                         .offset = offset_of(place) - skipped,
-                                         .data = fetch.bytes,
-                                         .size = all,
-                                         .token = token};
-    int result = home->disk->submit(home->disk, &request);
-    if (result < 0)
-        heap_free(home->heap, fetch.block);
-    else
-        *out = fetch;
-    return result;
-}
-
-bool value_fetch_copy(const struct value_fetch *fetch, uint8_t *out)
-{
-    size_t skipped = offset_of(fetch->place) % DISK_ALIGNMENT;
-    if (!value_blocks_are_whole(fetch->seed, offset_of(fetch->place) - skipped, fetch->bytes,
-                                blocks_size(skipped + fetch->size)))
-        return false;
-    value_blocks_copy(fetch->bytes, skipped, out, fetch->size);
-    return true;
 }
 
 /* ---- winning space back ---- */
 
 void value_files_release(struct value_files *files, uint64_t place, size_t size)
 {
-    struct value_file *file = file_of(files, place);
+    struct value_file *file = value_file_of(files, place);
     size = value_bytes_taken(size);
     invariant(file->live_bytes >= size, "VALUES a place is released once");
     file->live_bytes -= size;
@@ -451,7 +386,7 @@ bool value_files_choose_leaving(struct value_files *files)
 
 bool value_files_is_leaving(const struct value_files *files, uint64_t place)
 {
-    return file_of(files, place)->is_leaving;
+    return value_file_of(files, place)->is_leaving;
 }
 
 bool value_files_condemn(struct value_files *files, uint32_t number)

@@ -13,6 +13,8 @@
 #include "base/heap.h"
 #include "storage/value_format.h"
 
+enum { VALUE_WINDOWS = 32 };
+
 /* What the members of one node share. The caller sets the first five, and zeros the rest. */
 struct value_home {
     struct disk *disk;
@@ -24,6 +26,14 @@ struct value_home {
     uint32_t file_count, removals; /* of all members; those are with the disk */
     uint8_t *scratch;    /* for reads */
     void *scratch_block;
+    struct value_window { /* value_read.c */
+        uint32_t number;
+        uint64_t offset, used;
+        size_t size;
+        uint8_t *bytes;
+        void *block;
+    } windows[VALUE_WINDOWS];
+    uint64_t window_uses;
 };
 
 struct value_files;
@@ -39,6 +49,7 @@ struct value_figures {
     int failure;     /* of a batch's write, or 0. The batch stays in memory until value_files_flush tries again */
 };
 
+void value_home_free(struct value_home *home);
 /* Takes a whole token of the owner DISK_TOKEN_VALUES. False: it is not of a removal. */
 bool value_home_complete(struct value_home *home, uint64_t token);
 

@@ -1,15 +1,18 @@
-/* The state of a member's value files, for value_files.c and value_keep.c. */
+/* The state of a member's value files, for value_files.c, value_read.c and value_keep.c. */
 #ifndef LOCKSTEP_STORAGE_VALUE_FILES_INTERNAL_H
 #define LOCKSTEP_STORAGE_VALUE_FILES_INTERNAL_H
 
 #include "base/buffer.h"
 #include "storage/value_files.h"
 
+enum { VALUE_SCRATCH_BYTES = 64 << 10 };
+
 struct value_file {
     uint32_t number, handle, seed;
     struct value_name name;
     uint64_t size, live_bytes; /* both with what is still in batches */
     uint64_t written_bytes;
+    uint64_t read_end, run_bytes; /* of the last read; and how far reads have gone on from each other */
     uint64_t needed_bytes; /* by the checkpoint that is being written, or loaded; 0: it has no place here */
     struct buffer hashes;  /* of the frames up to the last batch that was closed */
     bool is_open;          /* false while a checkpoint that is being loaded has only claimed places in it */
@@ -57,6 +60,7 @@ uint64_t value_blocks_end(uint64_t place, size_t size);
 /* What cannot be removed only takes space. */
 void value_home_remove(struct value_home *home, struct value_name name);
 
+struct value_file *value_file_of(const struct value_files *files, uint64_t place);
 /* NULL: there is none. */
 struct value_file *value_file_find(const struct value_files *files, uint32_t number);
 /* Enters a file that is not open. It has a new number and a new name. NULL: there is no memory. */

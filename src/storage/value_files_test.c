@@ -40,7 +40,7 @@ static int set_up(void **)
 static int tear_down(void **)
 {
     value_files_destroy(files, false);
-    heap_free(heap, home.scratch_block);
+    value_home_free(&home);
     disk_testing_free(&disk);
     assert_int_equal(heap_used(heap), 0);
     heap_destroy_system(heap);
@@ -170,6 +170,19 @@ static void a_damaged_value_is_never_returned(void **)
     assert_int_equal(read_back(&values[0]), ERROR_IO);
 }
 
+static void values_that_are_read_in_their_order_take_few_reads(void **)
+{
+    uint8_t out[1000];
+    for (size_t i = 0; i < VALUES; i++)
+        assert_true(put(&values[i], sizeof out));
+    value_files_flush(files);
+    for (size_t i = 0; i < VALUES; i += 2) {
+        assert_int_equal(value_files_read(files, values[i].place, out, sizeof out), OK);
+        assert_true(span_equal(span_of(out, sizeof out), bytes_of(&values[i])));
+    }
+    assert_in_range(disk.reads, 1, VALUES / 6);
+}
+
 static void the_last_room_on_the_disk_is_left_to_the_log(void **)
 {
     disk.capacity = 1 << 20;
@@ -209,6 +222,7 @@ int main(void)
         TEST(values_come_back_whatever_the_writes_do),
         TEST(the_files_take_at_most_twice_the_values),
         TEST(a_damaged_value_is_never_returned),
+        TEST(values_that_are_read_in_their_order_take_few_reads),
         TEST(the_last_room_on_the_disk_is_left_to_the_log),
         TEST(a_sweep_removes_only_what_it_is_to),
     };

@@ -230,6 +230,7 @@ static void close_all(struct node *node)
         close_files(node->members[i], false);
     while (cold->orphan_count > 0)
         value_files_destroy(cold->orphans[--cold->orphan_count], false);
+    value_home_free(&cold->home);
 }
 
 static void disk_complete(struct node *node, uint64_t token, int status)
