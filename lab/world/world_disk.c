@@ -245,6 +245,15 @@ static int disk_submit(struct disk *door, const struct disk_request *request)
     return DISK_PENDING;
 }
 
+static bool disk_await_read(struct disk *door, uint64_t token)
+{
+    const struct world_disk_operation *operation = disk_of(door)->pending;
+    while (operation != NULL && (operation->op != DISK_READ || operation->token != token))
+        operation = operation->next;
+    invariant(operation != NULL, "a read that is awaited is under way");
+    return operation->status == OK;
+}
+
 static int disk_now(struct disk *door, const struct disk_request *request)
 {
     struct world_disk *disk = disk_of(door);
@@ -405,7 +414,8 @@ void world_disk_init(struct world_disk *disk, struct heap *heap, uint64_t seed, 
                  .size = disk_size,
                  .read = disk_read,
                  .list = disk_list,
-                 .room = disk_room},
+                 .room = disk_room,
+                 .await_read = disk_await_read},
         .heap = heap,
         .capacity_bytes = capacity_bytes,
         .schedule = schedule,

@@ -72,6 +72,8 @@ struct disk {
     int (*list)(struct disk *disk, void (*visit)(void *context, const char *name), void *context);
     /* Bytes that can still be allocated; UINT64_MAX if unknown. */
     uint64_t (*room)(struct disk *disk);
+    /* Waits for the DISK_READ with that token, whose completion still follows. True: its bytes are there. */
+    bool (*await_read)(struct disk *disk, uint64_t token);
 
     /* Two disks behind one door (mirror/mirror.h) tell these; a single disk leaves them zero. */
     bool may_be_stale;        /* one was found without the other, which may have gone on and hold more */

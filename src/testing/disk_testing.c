@@ -188,6 +188,12 @@ static int door_submit(struct disk *door, const struct disk_request *request)
     return DISK_PENDING;
 }
 
+/* A read has its bytes from the beginning. */
+static bool door_await_read(struct disk *, uint64_t)
+{
+    return true;
+}
+
 static int door_open(struct disk *door, const char *name, bool create, uint32_t *handle)
 {
     struct disk_testing *disk = disk_of(door);
@@ -270,7 +276,8 @@ void disk_testing_init(struct disk_testing *disk, struct heap *heap, uint64_t se
                                            .size = door_size,
                                            .read = door_read,
                                            .list = door_list,
-                                           .room = door_room},
+                                           .room = door_room,
+                                           .await_read = door_await_read},
                                   .heap = heap,
                                   .capacity = SIZE_MAX};
     random_seed(&disk->random, seed);

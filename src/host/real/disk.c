@@ -28,7 +28,7 @@
 #include "host/real/clock.h"
 #include "host/real/disk_file.h"
 #include "host/real/disk_home.h"
-#include "host/real/disk_readers.h"
+#include "host/real/disk_reads.h"
 #include "host/real/disk_table.h"
 #include "host/real/disk_worker.h"
 
@@ -46,9 +46,10 @@ struct real_disk {
     struct disk_home home;
     struct disk_table files;
     struct disk_worker *log_worker, *worker;
-    struct disk_readers readers;
+    struct disk_reads reads;
+    uv_idle_t reads_wait; /* active while reads have been submitted, and not begun */
     uv_poll_t wake;
-    int bell; /* an eventfd, which the threads ring */
+    int bell; /* an eventfd, which the threads and the kernel ring */
     struct disk_job *free_jobs;
     uint32_t pending, log_pending;
     uint64_t unawaited_bytes; /* of removed files that the thread is still freeing */
@@ -360,7 +361,26 @@ void real_disk_leave_loop(struct real_disk *disk)
     disk->options.inline_bytes_max = 0;
 }
 
-static int submit_to_thread(struct real_disk *disk, const struct disk_request *request)
+void real_disk_begin_reads(struct real_disk *disk)
+{
+    if (disk->reads.waiting.first == NULL)
+        return;
+    disk_reads_begin(&disk->reads);
+    (void)uv_idle_stop(&disk->reads_wait);
+}
+
+static void on_reads_wait(uv_idle_t *idle)
+{
+    (void)uv_idle_stop(idle);
+    real_disk_begin_reads(idle->data);
+}
+
+static bool door_await_read(struct disk *door, uint64_t token)
+{
+    return disk_reads_await(&real(door)->reads, token);
+}
+
+static int submit_for_later(struct real_disk *disk, const struct disk_request *request)
 {
     struct disk_job *job = job_take(disk);
     if (job == NULL)
@@ -368,8 +388,6 @@ static int submit_to_thread(struct real_disk *disk, const struct disk_request *r
     int status = job_fill(disk, job, request);
     if (status == OK && job->op == DISK_FETCH && (job->synced || file_of(disk, job->handle)->temporary) &&
         posix_memalign(&job->fetched, DISK_ALIGNMENT, request->size) != 0)
-        status = ERROR_NO_MEMORY;
-    if (status == OK && job->op == DISK_READ && !disk_readers_give(&disk->readers, job))
         status = ERROR_NO_MEMORY;
     if (status != OK) {
         free(job);
@@ -384,7 +402,10 @@ static int submit_to_thread(struct real_disk *disk, const struct disk_request *r
             disk->counters.awaited_ns = clock_monotone_ns();
         disk->counters.writes_threaded++;
         disk_worker_give(disk->log_worker, job);
-    } else if (job->op != DISK_READ) {
+    } else if (job->op == DISK_READ) {
+        disk_reads_give(&disk->reads, job);
+        (void)uv_idle_start(&disk->reads_wait, on_reads_wait);
+    } else {
         disk_worker_give(disk->worker, job);
     }
     return DISK_PENDING;
@@ -394,7 +415,7 @@ static int door_submit(struct disk *door, const struct disk_request *request)
 {
     struct real_disk *disk = real(door);
     if (request->op != DISK_WRITE_DURABLE || !real_disk_blocks(disk, request->size))
-        return submit_to_thread(disk, request);
+        return submit_for_later(disk, request);
     disk->counters.writes_inline++;
     int status = door_now(door, request);
     return status == OK ? DISK_DONE : status;
@@ -466,7 +487,7 @@ static void on_wake(uv_poll_t *wake, int status, int events)
     (void)eventfd_read(disk->bell, &rings);
     finish_all(disk, disk_worker_take(disk->log_worker), true);
     finish_all(disk, disk_worker_take(disk->worker), true);
-    finish_all(disk, disk_readers_take(&disk->readers), true);
+    finish_all(disk, disk_reads_take(&disk->reads), true);
 }
 
 /* Not uv_async_send: a loop that it wakes on the sender's own processor spins until the sender has run again. */
@@ -483,7 +504,7 @@ static int start_workers(struct real_disk *disk, uv_loop_t *loop)
     disk->bell = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     if (disk->bell < 0)
         return ERROR_NO_MEMORY;
-    disk->readers = (struct disk_readers){.notify = notify, .context = disk};
+    disk_reads_init(&disk->reads, disk->bell);
     int status = disk_worker_start(&disk->log_worker, notify, disk);
     if (status == OK)
         status = disk_worker_start(&disk->worker, notify, disk);
@@ -495,7 +516,8 @@ static int start_workers(struct real_disk *disk, uv_loop_t *loop)
         close(disk->bell);
         return status;
     }
-    disk->wake.data = disk;
+    (void)uv_idle_init(loop, &disk->reads_wait);
+    disk->wake.data = disk->reads_wait.data = disk;
     (void)uv_poll_start(&disk->wake, UV_READABLE, on_wake);
     return OK;
 }
@@ -509,6 +531,7 @@ static const struct disk door = {
     .read = door_read,
     .list = door_list,
     .room = door_room,
+    .await_read = door_await_read,
 };
 
 int real_disk_open(struct real_disk **out, uv_loop_t *loop, const struct real_disk_options *options, char *why,
@@ -591,14 +614,14 @@ void real_disk_pause(struct real_disk *disk)
         return;
     disk_worker_pause(disk->log_worker);
     disk_worker_pause(disk->worker);
-    disk_readers_pause(&disk->readers);
+    disk_reads_pause(&disk->reads);
 }
 
 bool real_disk_resume(struct real_disk *disk, bool forked)
 {
     return disk->worker == NULL ||
            (disk_worker_resume(disk->log_worker, forked) && disk_worker_resume(disk->worker, forked) &&
-            disk_readers_resume(&disk->readers, forked));
+            disk_reads_resume(&disk->reads, forked));
 }
 
 static void end_worker(struct real_disk *disk, struct disk_worker **worker)
@@ -616,13 +639,14 @@ void real_disk_stop(struct real_disk *disk)
 {
     end_worker(disk, &disk->log_worker);
     end_worker(disk, &disk->worker);
-    finish_all(disk, disk_readers_stop(&disk->readers), false);
+    finish_all(disk, disk_reads_stop(&disk->reads), false);
 }
 
 void real_disk_close(struct real_disk *disk)
 {
     real_disk_stop(disk);
     uv_close((uv_handle_t *)&disk->wake, NULL);
+    uv_close((uv_handle_t *)&disk->reads_wait, NULL);
     close(disk->bell);
     disk_table_free(&disk->files);
     disk_home_close(&disk->home);

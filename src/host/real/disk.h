@@ -3,7 +3,7 @@
  * Small durable writes on a fast disk are done at once, on the loop: submit() returns DISK_DONE, and nothing had to be
  * woken. Large ones, and all of them while the loop is spared or the disk is slow by a moving average of what was
  * measured, go to a thread, in order. Allocations, buffered writes, syncs, renames and removals go to a second thread,
- * so that no log write waits behind them.
+ * so that no log write waits behind them. Reads that are submitted go to the kernel together (disk_reads.h).
  *
  * An old file of a long log is opened again when it is used (disk_table.h). If the process can then get no descriptor
  * even by closing all other files of the log, that use fails with ERROR_BUSY. */
@@ -65,6 +65,8 @@ struct real_disk_space real_disk_space(const struct real_disk *disk);
 void real_disk_limit_log(struct real_disk *disk, uint32_t unclaimed);
 /* Operations submitted and not yet complete. */
 uint32_t real_disk_pending(const struct real_disk *disk);
+/* Begins the reads that were submitted. Without this call they begin in the loop's next pass. */
+void real_disk_begin_reads(struct real_disk *disk);
 /* Returns when the durable writes that were submitted are done. Their completions follow from the loop, as usual. */
 void real_disk_await_writes(struct real_disk *disk);
 /* The operations that have not begun fail, and no longer use their memory. Their completions follow as usual. */
@@ -83,7 +85,7 @@ bool real_disk_gathers(const struct real_disk *disk, size_t size, int64_t now_ns
 /* Ends the threads: the operation that each runs is finished, those that wait are dropped, and no completion follows.
  * After that the memory that operations named may go; files stay open until real_disk_close. */
 void real_disk_stop(struct real_disk *disk);
-/* Stops, closes everything and unlocks the directory. The loop must run once more to close its handle; then, and not
+/* Stops, closes everything and unlocks the directory. The loop must run once more to close its handles; then, and not
  * before, the memory may go: real_disk_free. */
 void real_disk_close(struct real_disk *disk);
 void real_disk_free(struct real_disk *disk);

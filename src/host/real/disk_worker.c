@@ -7,53 +7,28 @@
 
 #include "base/error.h"
 #include "host/real/clock.h"
+#include "host/real/disk_queue.h"
 #include "host/real/thread.h"
 
 enum { REST_FACTOR = 3, REST_NS_MAX = 3000000 };
-
-struct queue {
-    struct disk_job *first, **end;
-};
 
 struct disk_worker {
     pthread_t thread;
     pthread_mutex_t lock;
     pthread_cond_t wake, idle;
-    struct queue waiting, resting, done; /* `resting`: jobs that have more pieces */
+    struct disk_queue waiting, resting, done; /* `resting`: jobs that have more pieces */
     int64_t rest_until_ns;
     bool running, stopping, paused;
     void (*notify)(void *context);
     void *context;
 };
 
-static void queue_init(struct queue *queue)
-{
-    queue->first = NULL;
-    queue->end = &queue->first;
-}
-
-static void queue_put(struct queue *queue, struct disk_job *job)
-{
-    job->next = NULL;
-    *queue->end = job;
-    queue->end = &job->next;
-}
-
-static struct disk_job *queue_take(struct queue *queue)
-{
-    struct disk_job *job = queue->first;
-    queue->first = job->next;
-    if (queue->first == NULL)
-        queue->end = &queue->first;
-    return job;
-}
-
 /* Between two pieces the disk is left to the log, and to the other jobs, for most of the time. */
 static void rest_after(struct disk_worker *worker, struct disk_job *job)
 {
     int64_t rest_ns = REST_FACTOR * job->elapsed_ns;
     worker->rest_until_ns = job->begun_ns + job->elapsed_ns + (rest_ns < REST_NS_MAX ? rest_ns : REST_NS_MAX);
-    queue_put(&worker->resting, job);
+    disk_queue_put(&worker->resting, job);
 }
 
 static void wait_at_most(struct disk_worker *worker, int64_t wait_ns)
@@ -73,9 +48,9 @@ static struct disk_job *next_job(struct disk_worker *worker, bool follows_piece)
         bool waits = worker->waiting.first != NULL && !worker->paused;
         int64_t rest_ns = rests ? worker->rest_until_ns - clock_monotone_ns() : INT64_MAX;
         if (waits && (rest_ns > 0 || follows_piece))
-            return queue_take(&worker->waiting);
+            return disk_queue_take(&worker->waiting);
         if (rest_ns <= 0)
-            return queue_take(&worker->resting);
+            return disk_queue_take(&worker->resting);
         if (rests)
             wait_at_most(worker, rest_ns);
         else
@@ -84,12 +59,12 @@ static struct disk_job *next_job(struct disk_worker *worker, bool follows_piece)
     return NULL;
 }
 
-static void give_up_all(struct disk_worker *worker, struct queue *queue)
+static void give_up_all(struct disk_worker *worker, struct disk_queue *queue)
 {
     while (queue->first != NULL) {
-        struct disk_job *job = queue_take(queue);
+        struct disk_job *job = disk_queue_take(queue);
         disk_job_give_up(job);
-        queue_put(&worker->done, job);
+        disk_queue_put(&worker->done, job);
     }
 }
 
@@ -112,7 +87,7 @@ static void *work(void *argument)
             rest_after(worker, job);
             continue;
         }
-        queue_put(&worker->done, job);
+        disk_queue_put(&worker->done, job);
         /* Without the lock, which whoever wakes wants at once. */
         pthread_mutex_unlock(&worker->lock);
         worker->notify(worker->context);
@@ -141,9 +116,9 @@ int disk_worker_start(struct disk_worker **out, void (*notify)(void *context), v
     struct disk_worker *worker = calloc(1, sizeof *worker);
     if (worker == NULL)
         return ERROR_NO_MEMORY;
-    queue_init(&worker->waiting);
-    queue_init(&worker->resting);
-    queue_init(&worker->done);
+    disk_queue_init(&worker->waiting);
+    disk_queue_init(&worker->resting);
+    disk_queue_init(&worker->done);
     worker->notify = notify;
     worker->context = context;
     if (!start_thread(worker)) {
@@ -195,7 +170,7 @@ bool disk_worker_resume(struct disk_worker *worker, bool forked)
 void disk_worker_give(struct disk_worker *worker, struct disk_job *job)
 {
     pthread_mutex_lock(&worker->lock);
-    queue_put(&worker->waiting, job);
+    disk_queue_put(&worker->waiting, job);
     pthread_mutex_unlock(&worker->lock);
     pthread_cond_signal(&worker->wake);
 }
@@ -204,12 +179,12 @@ void disk_worker_drop(struct disk_worker *worker)
 {
     pthread_mutex_lock(&worker->lock);
     struct disk_job *job = worker->waiting.first;
-    queue_init(&worker->waiting);
+    disk_queue_init(&worker->waiting);
     for (struct disk_job *next; job != NULL; job = next) {
         next = job->next;
         if (!job->remains)
             disk_job_give_up(job);
-        queue_put(job->remains ? &worker->waiting : &worker->done, job);
+        disk_queue_put(job->remains ? &worker->waiting : &worker->done, job);
     }
     pthread_mutex_unlock(&worker->lock);
     worker->notify(worker->context);
@@ -227,7 +202,7 @@ struct disk_job *disk_worker_take(struct disk_worker *worker)
 {
     pthread_mutex_lock(&worker->lock);
     struct disk_job *done = worker->done.first;
-    queue_init(&worker->done);
+    disk_queue_init(&worker->done);
     pthread_mutex_unlock(&worker->lock);
     return done;
 }

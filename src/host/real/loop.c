@@ -6,7 +6,8 @@
  * Invariants: the clocks are read after the inputs were gathered, so a pause of the process cannot make an old request
  * look younger than a lease. Peers are written first, so that the followers' disks work at the same time as this one's.
  * A log write that goes to the thread begins before clients are answered, one that blocks the loop (demand.h) after
- * that. The loop never sleeps while there is something to do, and with nothing to do stays awake only for a vigil. */
+ * that. Reads of cold values begin before both. The loop never sleeps while there is something to do, and with nothing
+ * to do stays awake only for a vigil. */
 #include <errno.h>
 #include <malloc.h>
 #include <poll.h>
@@ -19,6 +20,7 @@
 #include "host/real/durable.h"
 #include "host/real/host_internal.h"
 #include "host/real/host_memory.h"
+#include "host/real/mirror/host_mirror.h"
 #include "host/real/promotion/promotion.h"
 #include "host/real/pulse.h"
 #include "node/capabilities.h"
@@ -130,6 +132,7 @@ static bool round_run(struct real_host *host)
     stopwatch_lap(&host->watch, WAY_TURN);
     transport_flush(host->transport);
     stopwatch_lap(&host->watch, WAY_SEND);
+    host_disks_begin_reads(host);
     size_t size = node_write_size(host->node);
     bool blocks = real_disk_blocks(host->disk, size);
     if (blocks)

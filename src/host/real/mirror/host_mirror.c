@@ -613,6 +613,15 @@ void host_disks_limit_logs(struct real_host *host, uint32_t unclaimed)
             real_disk_limit_log(pair->sides[place].disk, pair->unclaimed);
 }
 
+void host_disks_begin_reads(struct real_host *host)
+{
+    if (host->mirror == NULL)
+        real_disk_begin_reads(host->disk);
+    for (unsigned place = 0; host->mirror != NULL && place < MIRROR_SIDES; place++)
+        if (host->mirror->sides[place].disk != NULL)
+            real_disk_begin_reads(host->mirror->sides[place].disk);
+}
+
 /* ---- the end ---- */
 
 void host_disks_stop(struct real_host *host)

@@ -21,6 +21,7 @@ int host_disks_open(struct real_host *host, char *why, size_t why_size);
 int host_disks_begin(struct real_host *host, char *why, size_t why_size);
 /* As real_disk_limit_log. The sides of a mirror share the descriptors. */
 void host_disks_limit_logs(struct real_host *host, uint32_t unclaimed);
+void host_disks_begin_reads(struct real_host *host);
 /* In this order, as real_disk_stop, real_disk_close and real_disk_free. */
 void host_disks_stop(struct real_host *host);
 void host_disks_close(struct real_host *host);
