@@ -92,7 +92,7 @@ static int side_change(struct side *side, const struct disk_request *request, bo
         disk->manner.stalled_until_ns = 0;
         disk->manner.inline_writes &= disk->seed % 2 == 0;
     }
-    process->mirror->counts.operations += request->op != DISK_FETCH;
+    process->mirror->counts.operations += request->op != DISK_FETCH && request->op != DISK_READ;
     bool last = is_cut(process->mirror);
     disk->manner.inline_writes &= !last;
     disk->now_ns = process->disk.now_ns;
@@ -152,6 +152,12 @@ static uint64_t side_room(struct disk *door)
     return disk->room(disk);
 }
 
+static bool side_await_read(struct disk *door, uint64_t token)
+{
+    struct disk *disk = &side_of(door)->disk.door;
+    return !fails(side_of(door)) && disk->await_read(disk, token);
+}
+
 void mirrored_init(struct process *process)
 {
     struct world *world = process->world;
@@ -168,7 +174,8 @@ void mirrored_init(struct process *process)
                                    .size = side_size,
                                    .read = side_read,
                                    .list = side_list,
-                                   .room = side_room};
+                                   .room = side_room,
+                                   .await_read = side_await_read};
         world_disk_init(&side->disk, world->heap, hash_mix(process->disk.seed, place), SIDE_BYTES,
                         process->disk.schedule, process);
     }

@@ -105,7 +105,7 @@ bool mirror_awaits(const struct mirror *mirror, unsigned side)
     for (uint32_t i = 0; i < mirror->operation_count; i++)
         if (mirror->operations[i].used && mirror->operations[i].awaited[side])
             return true;
-    return false;
+    return mirror_reads_await_side(mirror, side);
 }
 
 /* ---- what comes of two results ---- */
@@ -295,10 +295,16 @@ static int perform(struct mirror *mirror, const struct disk_request *request, bo
     return result == OK ? DISK_DONE : result;
 }
 
-/* A side that is given up while it hangs could later write to the memory of a read. */
 static int door_submit(struct disk *door, const struct disk_request *request)
 {
-    return request->op == DISK_READ ? ERROR_INVALID : perform(mirror_of(door), request, false);
+    struct mirror *mirror = mirror_of(door);
+    return request->op == DISK_READ ? mirror_read_begin(mirror, file_of(mirror, request->handle), request)
+                                    : perform(mirror, request, false);
+}
+
+static bool door_await_read(struct disk *door, uint64_t token)
+{
+    return mirror_read_await(mirror_of(door), token);
 }
 
 static int door_now(struct disk *door, const struct disk_request *request)
@@ -331,6 +337,10 @@ void mirror_complete(struct mirror *mirror, unsigned side, uint64_t token, int s
         mirror_round_complete(mirror, status);
         return;
     }
+    if (token >= MIRROR_TOKEN_READS) {
+        mirror_read_complete(mirror, token, status);
+        return;
+    }
     if (was_abandoned)
         return;
     invariant(token < mirror->operation_count && mirror->operations[token].awaited[side], "what completes was begun");
@@ -345,6 +355,7 @@ bool mirror_abandon(struct mirror *mirror, unsigned side, const char *reason)
     for (uint32_t i = 0; i < mirror->operation_count; i++)
         if (mirror->operations[i].used && mirror->operations[i].awaited[side])
             take_result(mirror, &mirror->operations[i], side, ERROR_IO);
+    mirror_reads_abandon(mirror, side);
     return true;
 }
 
@@ -431,11 +442,6 @@ static int door_open(struct disk *door, const char *name, bool create, uint32_t 
     return result;
 }
 
-static bool is_readable(const struct mirror *mirror, const struct mirror_file *file, unsigned side)
-{
-    return file->open[side] && mirror_is_current(mirror, side);
-}
-
 /* The larger one: reading repairs a file that has lost its end. */
 static int door_size(struct disk *door, uint32_t handle, uint64_t *size_bytes)
 {
@@ -445,7 +451,7 @@ static int door_size(struct disk *door, uint32_t handle, uint64_t *size_bytes)
     for (unsigned side = 0; side < MIRROR_SIDES; side++) {
         struct disk *disk = mirror->sides[side].disk;
         uint64_t size;
-        if (!is_readable(mirror, file, side) || disk->size(disk, file->handles[side], &size) != OK)
+        if (!mirror_can_read(mirror, file, side) || disk->size(disk, file->handles[side], &size) != OK)
             continue;
         if (result != OK || size > *size_bytes)
             *size_bytes = size;
@@ -458,11 +464,11 @@ static int door_read(struct disk *door, uint32_t handle, uint64_t offset, void *
 {
     struct mirror *mirror = mirror_of(door);
     const struct mirror_file *file = file_of(mirror, handle);
-    if (is_readable(mirror, file, 0) && is_readable(mirror, file, 1) && mirror_keeps(mirror, SAFEGUARD_MIRROR_COMPARE))
+    if (mirror_can_read(mirror, file, 0) && mirror_can_read(mirror, file, 1) && mirror_keeps(mirror, SAFEGUARD_MIRROR_COMPARE))
         return mirror_read_both(mirror, file, offset, data, size);
-    unsigned side = is_readable(mirror, file, 0) ? 0 : 1;
+    unsigned side = mirror_can_read(mirror, file, 0) ? 0 : 1;
     struct disk *disk = mirror->sides[side].disk;
-    return is_readable(mirror, file, side) ? disk->read(disk, file->handles[side], offset, data, size) : ERROR_IO;
+    return mirror_can_read(mirror, file, side) ? disk->read(disk, file->handles[side], offset, data, size) : ERROR_IO;
 }
 
 /* ---- the directory ---- */
@@ -552,4 +558,5 @@ const struct disk mirror_functions = {
     .read = door_read,
     .list = door_list,
     .room = door_room,
+    .await_read = door_await_read,
 };

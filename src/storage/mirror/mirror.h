@@ -10,7 +10,7 @@
  *
  * READING. Both sides are read and compared. Where they differ, by a crash or by decay, or where one cannot be read,
  * the format's own checksums say which is right, and the other is written again (mirror_repair.c). So nobody is told
- * what only one of two current sides has.
+ * what only one of two current sides has. The exception is DISK_READ, which asks one side (mirror_read.c).
  *
  * GOING ON ALONE. A side that fails an operation which the other has done is away from then on. Before anything more is
  * complete, the other side notes durably that it goes on alone (mirror_note.c). So of two sides at most one has that

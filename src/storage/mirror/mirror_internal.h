@@ -11,6 +11,7 @@ enum { MIRROR_BLOCK = DISK_ALIGNMENT };
 /* All other tokens are places among the operations. */
 #define MIRROR_TOKEN_FILL UINT64_MAX
 #define MIRROR_TOKEN_ROUND (UINT64_MAX - 1)
+#define MIRROR_TOKEN_READS (UINT64_C(1) << 32) /* plus a place among the reads */
 
 struct mirror_note {
     enum mirror_word word;
@@ -67,6 +68,12 @@ struct mirror_round {
     void *blocks_block;
 };
 
+struct mirror_reads {
+    struct mirror_read *list;
+    uint32_t count, capacity;
+    uint32_t first_unused; /* its place plus one; 0: none is */
+};
+
 struct mirror {
     struct disk door; /* first: the door's functions get a pointer to it */
     struct heap *heap;
@@ -83,6 +90,7 @@ struct mirror {
     uint32_t file_count, file_capacity;
     struct mirror_operation *operations;
     uint32_t operation_count, operation_capacity;
+    struct mirror_reads reads;
     struct mirror_fill fill;
     struct mirror_round round;
     uint8_t *scratch; /* of a piece's size, and at least four blocks */
@@ -92,6 +100,11 @@ struct mirror {
 static inline bool mirror_is_current(const struct mirror *mirror, unsigned side)
 {
     return mirror->sides[side].status.state == MIRROR_CURRENT;
+}
+
+static inline bool mirror_can_read(const struct mirror *mirror, const struct mirror_file *file, unsigned side)
+{
+    return file->open[side] && mirror_is_current(mirror, side);
 }
 
 static inline bool mirror_keeps(const struct mirror *mirror, const char *rule)
@@ -171,6 +184,17 @@ void mirror_extent_at(struct mirror_extent *extent, uint64_t offset, uint64_t fi
 bool mirror_merge(const struct mirror_extent *extent, uint8_t *merged);
 /* Of two blocks of the file identity each: did this node write both of `one` later than any of `other`? */
 bool mirror_identity_is_ahead(const struct mirror *mirror, const uint8_t *one, const uint8_t *other);
+
+/* ---- mirror_read.c ---- */
+/* As the door's submit and await_read. */
+int mirror_read_begin(struct mirror *mirror, const struct mirror_file *file, const struct disk_request *request);
+bool mirror_read_await(struct mirror *mirror, uint64_t token);
+/* Takes the token that the side was given. */
+void mirror_read_complete(struct mirror *mirror, uint64_t token, int status);
+/* The reads that wait for that side fail now. */
+void mirror_reads_abandon(struct mirror *mirror, unsigned side);
+bool mirror_reads_await_side(const struct mirror *mirror, unsigned side);
+void mirror_reads_free(struct mirror *mirror);
 
 /* ---- mirror_repair.c ---- */
 /* The door's read, of a file that is open on two current sides. */

@@ -305,6 +305,7 @@ void mirror_close(struct mirror *mirror, bool orderly)
             mirror->door.close(&mirror->door, i);
     heap_free(heap, mirror->files);
     heap_free(heap, mirror->operations);
+    mirror_reads_free(mirror);
     heap_free(heap, mirror->fill.piece_block);
     heap_free(heap, mirror->round.blocks_block);
     heap_free(heap, mirror->scratch_block);
