@@ -7,9 +7,10 @@
 
 #include "storage/value_files.h"
 
-/* It begins as zeros, but for the heap. */
+/* It begins as zeros, but for the first two. */
 struct fetches {
     struct heap *heap;
+    struct disk *disk;
     struct fetch *list; /* a token has the position in it */
     uint32_t count, capacity;
     uint32_t last_number;

@@ -93,6 +93,7 @@ static void make_home(struct node *node)
         .heap = node->heap,
         .file_bytes = smaller(larger(options->wal_segment_bytes, FILE_BYTES_MIN), FILE_BYTES_MAX)};
     cold_of(node)->fetches.heap = node->heap;
+    cold_of(node)->fetches.disk = node->disk;
 }
 
 /* The incarnation is not known before the directory has been opened. */
