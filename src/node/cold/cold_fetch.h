@@ -11,17 +11,14 @@
 struct fetches {
     struct heap *heap;
     struct disk *disk;
-    struct fetch *list; /* a token has the position in it */
-    uint32_t count, capacity;
-    uint32_t last_number;
-    uint64_t bytes;
+    struct fetch_table *table; /* NULL until the first is wanted */
 };
 
-/* The number of the value's read, or 0 if none is under way. If it cannot be read ahead, the node waits for it later.
- */
+/* The number of a read for which the value's command should wait, or 0. That is the value's own read, or another one
+ * if too many are under way. What cannot be read ahead makes the node wait later. */
 uint32_t fetches_want(struct fetches *fetches, struct value_files *files, uint64_t place, size_t size, int64_t now_ns);
 bool fetches_is_reading(const struct fetches *fetches, uint32_t number);
-/* False: it is not here, or is damaged. */
+/* Waits if the value's read is under way. False: it is not here, or is damaged. */
 bool fetches_take(struct fetches *fetches, uint64_t place, uint8_t *out);
 /* Takes a whole token of the owner DISK_TOKEN_VALUES. False: it is not of a fetch. */
 bool fetches_complete(struct fetches *fetches, uint64_t token, int status, int64_t now_ns);
