@@ -155,6 +155,8 @@ struct items_residence {
 struct items_residence items_residence_at(const struct items *items, uint64_t rank);
 /* That of the block in which items_search is likely to end. It needs no disk. */
 struct cold_value *items_cold_value_of(const struct items *items, const struct item_key *key);
+/* The rank of that block's first item. */
+uint64_t items_rank_near(const struct items *items, const struct item_key *key);
 /* Makes that block cold, also for the rows that share its parent. The row must not lodge. False: there is no room. */
 bool items_cool(struct items *items, uint64_t rank);
 

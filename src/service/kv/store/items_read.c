@@ -145,6 +145,13 @@ struct cold_value *items_cold_value_of(const struct items *items, const struct i
     return leaf->is_stub ? &as_stub(leaf)->value : NULL;
 }
 
+uint64_t items_rank_near(const struct items *items, const struct item_key *key)
+{
+    uint64_t rank = 0;
+    (void)leaf_of(items->root, key, false, &rank);
+    return rank;
+}
+
 bool items_search(const struct items *items, const struct item_key *key, uint64_t *rank, struct item *found)
 {
     *rank = 0;
