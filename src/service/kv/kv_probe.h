@@ -5,5 +5,7 @@
 #include "contract/command.h"
 
 void kv_probe(const void *self, const struct command *command);
+/* False: the probe names nothing for such a command, whatever its arguments are. */
+bool kv_may_read_values(uint16_t op, uint32_t argc);
 
 #endif

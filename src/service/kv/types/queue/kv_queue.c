@@ -64,6 +64,18 @@ static inline struct item_key lease_key(uint64_t id)
     return key;
 }
 
+struct item_key kv_queue_lease_key(uint64_t id)
+{
+    return lease_key(id);
+}
+
+void kv_queue_likely_keys(struct item_key out[QUEUE_LIKELY_KEYS])
+{
+    out[0] = time_key(first_run_of(LANE_LIVE), 0);
+    out[1] = time_key(run_of(&(struct queue_message){.lane = LANE_LIVE}), 0);
+    out[2] = time_key(first_run_of(LANE_DEAD), 0);
+}
+
 static int64_t time_of_place(struct span key)
 {
     return (int64_t)item_key_number(key, 1, TIME_SIZE);

@@ -62,6 +62,13 @@ bool kv_queue_first(const struct items *row, enum queue_lane lane, int64_t now_m
 /* Finds a message that has a lease, which may have ended. */
 bool kv_queue_find_leased(const struct items *row, uint64_t id, struct queue_message *out);
 
+/* Keys near which commands read and write while all messages have the usual priority: where the live lane begins,
+ * where its messages without a lease begin, and where it ends. */
+enum { QUEUE_LIKELY_KEYS = 3 };
+void kv_queue_likely_keys(struct item_key out[QUEUE_LIKELY_KEYS]);
+/* It lies right before the item with the body of that message, if that has a lease. */
+struct item_key kv_queue_lease_key(uint64_t id);
+
 /* A receipt begins with the id of its message. False: it is none. */
 bool kv_queue_receipt_id(struct span receipt, uint64_t *out);
 

@@ -148,6 +148,11 @@ uint64_t kv_zset_below(const struct kv_value *zset, double score, bool equal)
     return rank_of(zset, ordered(score) + equal, span_of("", 0));
 }
 
+struct item_key kv_zset_score_key(double score)
+{
+    return kv_sorted_key(ordered(score), span_of("", 0));
+}
+
 /* Inserts the item that gives a member its rank. */
 static void insert_ranked(struct kv_value *zset, struct kv_scored scored)
 {

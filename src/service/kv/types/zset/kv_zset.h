@@ -33,6 +33,8 @@ bool kv_zset_score(const struct kv_value *zset, struct span member, double *scor
 uint64_t kv_zset_rank(const struct kv_value *zset, struct kv_scored scored);
 /* How many have a lower score; with `equal`, or that one. */
 uint64_t kv_zset_below(const struct kv_value *zset, double score, bool equal);
+/* In an indexed set, it lies before the items of all members with that score. */
+struct item_key kv_zset_score_key(double score);
 
 /* --- Changes; kv_value_done or kv_value_store follows. A member that is put in must not lie in the set. --- */
 
