@@ -162,6 +162,13 @@ struct node_part {
      * With NULL it is asked for all bundles. Threads call it, so it only reads. */
     bool (*blocks_ahead)(const struct member *member, const struct bundle *bundle);
 
+    /* ---- Commands that are likely to be executed soon. Nothing that a client can see may depend on these. ---- */
+
+    /* The member has stored a record that ends in these bytes, which may be a bundle. They have not been checked. */
+    void (*stores)(struct member *member, struct span bulk);
+    /* A command has waited for a cold value, and these come next. */
+    void (*has_waited)(struct member *member, struct span commands);
+
     /* ---- Replicated state, which is a section of each checkpoint. ---- */
 
     /* Appends the section. False: no memory. */

@@ -26,6 +26,7 @@
     PART(transfer)   /* moves slots from one shard to another */ \
     PART(repair)     /* revives a shard that has lost its majority */ \
     PART(cold)       /* keeps the values that services drop from memory */ \
+    PART(fetch)      /* reads the cold values of many commands together */ \
     /* end of the list */
 /* clang-format on */
 

@@ -50,18 +50,24 @@ static void a_part_that_takes_turns_has_deadlines(void **state)
     }
 }
 
+/* Such a part keeps nothing, and nothing depends on what it does. */
+static bool only_fetches(const struct node_part *part)
+{
+    return part->stores != NULL && part->node_state_size + part->member_state_size + part->peer_state_size == 0;
+}
+
 static void every_part_has_invariants(void **state)
 {
     (void)state;
     for (int i = 0; i < PART_COUNT; i++)
-        assert_true(node_parts[i]->check != NULL || node_parts[i]->member_check != NULL);
+        assert_true(node_parts[i]->check != NULL || node_parts[i]->member_check != NULL || only_fetches(node_parts[i]));
 }
 
 static void every_part_has_a_rule_to_switch_off(void **state)
 {
     (void)state;
     for (int i = 0; i < PART_COUNT; i++)
-        assert_true(node_parts[i]->rules != NULL && node_parts[i]->rules[0] != NULL);
+        assert_true((node_parts[i]->rules != NULL && node_parts[i]->rules[0] != NULL) || only_fetches(node_parts[i]));
 }
 
 static void a_part_loads_what_it_saves(void **state)

@@ -295,6 +295,15 @@ static bool takes_any_session(const struct member *member)
     return member_level(member) >= LEVEL_SHARDS && group_can(member->spec)->trust_one_node;
 }
 
+/* Before each command of a run. `seen` is the count of the node's waits for cold values before the previous one. */
+static void tell_of_wait(struct member *member, uint64_t *seen, const struct command *command, struct span rest)
+{
+    if (member->node->counters.cold_reads_awaited == *seen)
+        return;
+    *seen = member->node->counters.cold_reads_awaited;
+    PARTS_CALL(has_waited, member, span_of(command->whole.data, command->whole.size + rest.size));
+}
+
 void member_execute_bundle(struct member *member, const struct effect_deliver *deliver, struct span bytes)
 {
     struct bundle bundle;
@@ -322,9 +331,11 @@ void member_execute_bundle(struct member *member, const struct effect_deliver *d
                                                             : member_client(member, bundle.node, bundle.incarnation);
     struct span rest = bundle.commands;
     struct command command;
+    uint64_t waits = member->node->counters.cold_reads_awaited;
     for (uint32_t place = 0; command_next(&rest, &command); place++) {
         if (member->node->failed)
             return;
+        tell_of_wait(member, &waits, &command, rest);
         if (member->ahead == NULL)
             member_foresee(member, place, rest);
         if (ordered)
@@ -394,7 +405,7 @@ static uint64_t reply_bytes_at_once(const struct member *member)
 static bool serve_reads(struct member *member, uint64_t number, uint64_t end, int64_t time_ns)
 {
     struct lane *lane = &member->lanes[1];
-    uint64_t bytes = 0, bytes_max = reply_bytes_at_once(member);
+    uint64_t bytes = 0, bytes_max = reply_bytes_at_once(member), waits = member->node->counters.cold_reads_awaited;
     while (number < end) {
         struct outgoing *outgoing = lane_find(lane, number);
         if (outgoing == NULL) {
@@ -414,6 +425,7 @@ static bool serve_reads(struct member *member, uint64_t number, uint64_t end, in
             if (!lane_waiting(lane, number)) continue;
             if (bytes > bytes_max && member->ahead == NULL)
                 return false;
+            tell_of_wait(member, &waits, &command, rest);
             buffer_clear(&member->reply);
             member->executing.asked_number = number;
             serve_read(member, command.whole, time_ns, member->node->options->id, &member->reply,

@@ -371,6 +371,7 @@ static void interpret_store(struct member *member, const struct effect_store *st
     invariant(position == store->position, "a STORE gets the position that the member counted");
     if (log->segment_bytes > log_bytes && !group_can(member->spec)->checkpoint_alone)
         member->node->log_proven_bytes += log->segment_bytes - log_bytes;
+    PARTS_CALL(stores, member, store->tail);
     if (store->tail.size > NODE_FRAME_SIZE_MAX)
         member_note_stored(member, store->tail, position);
     if (store->tail.size >= BULK_BYTES) {

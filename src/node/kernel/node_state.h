@@ -28,7 +28,7 @@ enum {
     DELIVER_CALLS_MAX = 16,                       /* that one delivery may make */
     NODE_MEMBERS_MAX = 16 + DIRECTORY_GROUPS_MAX, /* given and of the directory */
     NODE_AHEAD_MAX = 32,                          /* members that execute at the same time */
-    PARTS_MAX = 20,
+    PARTS_MAX = 21,
     STRANGERS_MAX = 4,
     REASON_SIZE = 256,
     NODE_FINDINGS_MAX = 24,
