@@ -8,6 +8,7 @@
  *
  * A transaction with keys of several groups is executed by tx/. */
 #include "base/panic.h"
+#include "front/resp/cold/cold_front.h"
 #include "front/resp/log/audit.h"
 #include "front/resp/memory/front_growth.h"
 #include "front/resp/info/front_node_memory.h"
@@ -373,7 +374,8 @@ static enum front_outcome exec(struct front_call *call)
         front_multi_reset(connection);
         return answer(call, error);
     }
-    if (!front_may_submit(connection, group_of(transaction), false))
+    if (cold_holds(connection, group_of(transaction), buffer_span(&transaction->queued)) ||
+        !front_may_submit(connection, group_of(transaction), false))
         return FRONT_STALL;
     if (transaction->local_count > 0 && connection->caller.updates > 0) {
         front_stall(connection, &for_answers); /* the answer to an earlier EXEC would be taken for this one's */
