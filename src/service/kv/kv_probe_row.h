@@ -19,8 +19,12 @@ void kv_probe_row(const struct probed_row *row);
 static inline void kv_probe_want(const struct kv *kv, const struct cold_value *value)
 {
     const struct cold_door *door = kv->memory.cache.door;
-    if (value != nullptr && value->body == nullptr)
+    if (value == nullptr)
+        return;
+    if (value->body == nullptr)
         door->want(door->context, value->place, value->size);
+    else
+        __builtin_prefetch(value->body);
 }
 
 #endif

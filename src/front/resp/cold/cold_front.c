@@ -2,7 +2,7 @@
  * connections go on (node/node_cold.h). Meanwhile the values of the next commands in its pipeline are fetched too. */
 #include "front/resp/cold/cold_front.h"
 
-#include "front/resp/core/front_wrapper.h"
+#include "front/resp/core/front_foresee.h"
 #include "node/node_cold.h"
 #include "service/kv/kv_probe.h"
 
@@ -91,6 +91,13 @@ static enum front_outcome await_values(struct front_call *call)
 }
 
 /* ---- those behind it ---- */
+
+/* A pipeline is likely to be like its connection's last command. */
+static void foresee(struct connection *connection, struct span input)
+{
+    if (cold_of(connection->front)->attends && kv_may_read_values(connection->last_op, 0))
+        front_foresee_keys(connection, input);
+}
 
 /* It guesses that the first argument is a key, and that the connection keeps its database. */
 static void fetch_for(struct connection *connection, const struct preview *preview)
@@ -184,5 +191,6 @@ const struct front_part cold_front_part = {
     .turn = {[PHASE_LOOKS] = let_go_on, [PHASE_ENDS] = look_ahead_of_all},
     .is_idle = is_idle,
     .attends_all = attends_all,
+    .foresee = foresee,
     .gate[GATE_GROUP] = await_values,
 };

@@ -11,7 +11,6 @@
  *
  *     consistency_read.c      the decision
  *     consistency_commands.c  choosing a level; CLIENT CONSISTENCY, CLIENT TOKEN
- *     read_ahead.c            fetching the keys of a pipeline from memory
  *     read_session.c          what a connection has seen
  *     session_token.c         the same as a text
  *     freshness.c             how old the copies are */
@@ -38,9 +37,6 @@ static inline bool consistency_is_weak(const struct connection *connection)
 bool consistency_takes_read(struct front_call *call, uint32_t group, enum front_outcome *outcome);
 /* Executes an encoded read for any connection that has nothing unanswered in that group, if its level allows that. */
 bool consistency_read_here(struct connection *connection, uint32_t group, struct span command, struct buffer *reply);
-
-/* `input` begins with the connection's next commands, of which the first SERVICE_FORESEEN may be reads. */
-void consistency_read_ahead(struct connection *connection, struct span input);
 
 front_plain front_client_consistency;
 front_control front_client_token;

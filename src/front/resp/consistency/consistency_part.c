@@ -1,5 +1,6 @@
 /* Where the front calls the part `consistency` (core/part.h). */
 #include "front/resp/consistency/consistency.h"
+#include "front/resp/core/front_foresee.h"
 #include "front/resp/consistency/consistency_state.h"
 #include "front/resp/consistency/read_session.h"
 
@@ -56,6 +57,12 @@ static bool note_answer(struct connection *connection, uint32_t sequence, const 
     return false;
 }
 
+static void foresee(struct connection *connection, struct span input)
+{
+    if (consistency_is_weak(connection))
+        front_foresee_keys(connection, input);
+}
+
 const struct front_part consistency_front_part = {
     .name = "consistency",
     .front_size = sizeof(struct local_reads),
@@ -68,7 +75,7 @@ const struct front_part consistency_front_part = {
     .connection_bytes = session_bytes,
     .attends_connection = consistency_is_weak,
     .gate[GATE_DIVERT] = divert,
-    .foresee = consistency_read_ahead,
+    .foresee = foresee,
     .reads_here = consistency_read_here,
     .hear[ANSWER_ARRIVES] = note_answer,
     .hear_ask = read_session_hear_ask,

@@ -43,9 +43,9 @@ static uint32_t process(struct front *front, struct connection *connection, stru
             front_stall(connection, &for_handover);
             break;
         }
-        if (connection->attending != 0 && foreseen++ % SERVICE_FORESEEN == 0)
-            FOR_FRONT_PARTS_IN(front, connection->attending & front->parts.with_foresee,
-                               part->foresee(connection, input));
+        uint32_t attending = connection->attending | front->parts.attending;
+        if (attending != 0 && foreseen++ % SERVICE_FORESEEN == 0)
+            FOR_FRONT_PARTS_IN(front, attending & front->parts.with_foresee, part->foresee(connection, input));
         struct preview parsed;
         const struct preview *preview = &parsed;
         enum resp_status status = RESP_COMMAND;

@@ -1,8 +1,10 @@
-/* Fetching the keys of a pipeline's next reads from memory at once (consistency.h). A group does that for the commands
- * of a batch, but reads from the node's own copy come one by one, and each would wait for its own cache misses.
+/* Fetching the keys of a pipeline's next reads from memory at once (front_foresee.h). A group does that for the
+ * commands of a batch, but a part looks keys up one by one, and each would wait for its own cache misses.
  *
  * This only guesses, from bytes that nobody has checked yet: a wrong guess costs a little time, and changes nothing. */
-#include "front/resp/consistency/consistency.h"
+#include "front/resp/core/front_foresee.h"
+
+#include "front/resp/core/front_internal.h"
 #include "node/node_copy.h"
 
 enum { DIGITS_MAX = 3 }; /* so the words that are looked at are short */
@@ -34,12 +36,12 @@ static bool take_command(struct span *input, struct span *key)
     return true;
 }
 
-void consistency_read_ahead(struct connection *connection, struct span input)
+void front_foresee_keys(struct connection *connection, struct span input)
 {
     struct front *front = connection->front;
     struct span keys[SERVICE_FORESEEN];
     uint32_t count = 0;
-    while (consistency_is_weak(connection) && count < SERVICE_FORESEEN && take_command(&input, &keys[count]))
+    while (count < SERVICE_FORESEEN && take_command(&input, &keys[count]))
         count++;
     if (count < 2)
         return;
