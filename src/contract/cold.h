@@ -22,7 +22,7 @@ struct cold_door {
     /* The same as `read`, for a value that no command waits for. False: it is damaged, and its place is leaving. */
     bool (*try_read)(void *context, uint64_t place, uint8_t *out, size_t size);
     /* After that. The description is for `lend` at other members, and a later read has what they have sent. */
-    void (*lack)(void *context, uint64_t place, size_t size, struct span description);
+    void (*lack)(void *context, uint64_t place, size_t size, struct span key, struct span description);
     /* The running checkpoint has that place instead of the value. */
     void (*keep)(void *context, uint64_t place, size_t size);
     /* The checkpoint that is being loaded has that place. Returns the one that the value has here, which is not read

@@ -17,6 +17,8 @@ bool node_has_cold(const struct node *node);
 /* Begins to read what the command is likely to need. Returns the number of one of those reads, and is to be asked again
  * when that has ended. 0: the command need not wait. */
 uint32_t node_fetch(struct node *node, uint32_t group, const struct command *command);
+/* NULL, or the error for a command that would meet a damaged value, as a node_fetch since the last call has found. */
+const char *node_fetch_refusal(struct node *node);
 bool node_is_fetching(const struct node *node, uint32_t number);
 
 #endif

@@ -80,8 +80,9 @@ struct value_fetch {
 /* DISK_PENDING: a completion with that token will come. DISK_DONE: the blocks are there. Else nothing has begun,
  * because the value is still in a batch, or the memory or the disk refuses. */
 int value_files_fetch(struct value_files *files, uint64_t place, size_t size, uint64_t token, struct value_fetch *out);
-/* After a completion without an error. False: the value is damaged. */
-bool value_fetch_copy(const struct value_fetch *fetch, uint8_t *out);
+/* After a completion without an error. Only a value that is whole is copied. */
+bool value_fetch_is_whole(const struct value_fetch *fetch);
+void value_fetch_copy(const struct value_fetch *fetch, uint8_t *out);
 
 /* Begins to write what has been put, unless a batch is with the disk. */
 void value_files_flush(struct value_files *files);

@@ -85,7 +85,8 @@ static int read_back(const struct value *value)
     if (disk.pending_count < DISK_TESTING_PENDING_MAX / 2 &&
         value_files_fetch(files, value->place, value->size, UINT32_MAX, &fetch) >= 0) {
         memset(out, 0, value->size);
-        assert_int_equal(value_fetch_copy(&fetch, out), result == OK);
+        assert_int_equal(value_fetch_is_whole(&fetch), result == OK);
+        value_fetch_copy(&fetch, out);
         assert_true(result != OK || span_equal(span_of(out, value->size), bytes_of(value)));
         heap_free(heap, fetch.block);
     }

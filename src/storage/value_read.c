@@ -121,13 +121,14 @@ int value_files_fetch(struct value_files *files, uint64_t place, size_t size, ui
     return result;
 }
 
-bool value_fetch_copy(const struct value_fetch *fetch, uint8_t *out)
+bool value_fetch_is_whole(const struct value_fetch *fetch)
 {
-    const size_t skipped = (uint32_t)fetch->place % DISK_ALIGNMENT;
-    const uint64_t offset = (uint32_t)fetch->place - skipped;
-    if (!value_blocks_are_whole(fetch->seed, offset, fetch->bytes,
-                                (size_t)(value_blocks_end(fetch->place, fetch->size) - offset)))
-        return false;
-    value_blocks_copy(fetch->bytes, skipped, out, fetch->size);
-    return true;
+    const uint64_t offset = (uint32_t)fetch->place / DISK_ALIGNMENT * (uint64_t)DISK_ALIGNMENT;
+    return value_blocks_are_whole(fetch->seed, offset, fetch->bytes,
+                                  (size_t)(value_blocks_end(fetch->place, fetch->size) - offset));
+}
+
+void value_fetch_copy(const struct value_fetch *fetch, uint8_t *out)
+{
+    value_blocks_copy(fetch->bytes, (uint32_t)fetch->place % DISK_ALIGNMENT, out, fetch->size);
 }

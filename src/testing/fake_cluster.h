@@ -263,6 +263,11 @@ uint32_t node_fetch(struct node *, uint32_t, const struct command *)
     return 0;
 }
 
+const char *node_fetch_refusal(struct node *)
+{
+    return nullptr;
+}
+
 bool node_is_fetching(const struct node *, uint32_t)
 {
     return false;

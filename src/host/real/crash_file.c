@@ -235,6 +235,12 @@ void crash_file_take_back(struct crash_file *file, const char *directory)
         (void)unlink(path); /* if it stays, it does no harm */
 }
 
+void crash_file_note(struct crash_file *file)
+{
+    if (file->page != NULL)
+        file->page->crashed = 1;
+}
+
 void crash_file_close(struct crash_file *file)
 {
     if (file->page == NULL)

@@ -27,6 +27,8 @@ bool crash_file_open(struct crash_file *file, const char *directory);
 void crash_file_move(struct crash_file *file, const char *directory);
 /* After a start that was refused: leaves the directory with the files that it had. */
 void crash_file_take_back(struct crash_file *file, const char *directory);
+/* The process is about to end in the middle of whatever it executes, which then counts as a crash. */
+void crash_file_note(struct crash_file *file);
 void crash_file_close(struct crash_file *file);
 
 /* Reads the notes of a node that is not running, and changes nothing. False: it has none. */

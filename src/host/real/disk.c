@@ -289,6 +289,7 @@ static int job_fill(struct real_disk *disk, struct disk_job *job, const struct d
         job->handle = request->handle;
         job->fd = disk_table_descriptor(&disk->files, file);
         job->synced = file->synced;
+        job->holds_values = file->holds_values;
         if (file->temporary && request->op != DISK_READ)
             disk_entry_forget_fetched(file); /* this may overwrite it */
         return job->fd < 0 ? job->fd : OK;
@@ -301,9 +302,15 @@ static int job_fill(struct real_disk *disk, struct disk_job *job, const struct d
     return OK;
 }
 
+/* The batches of value files are large, and no commit waits for them. */
+static bool is_urgent(const struct disk_job *job)
+{
+    return job->op == DISK_WRITE_DURABLE && !job->holds_values;
+}
+
 static void measure(struct real_disk *disk, const struct disk_job *job)
 {
-    if (job->op != DISK_WRITE_DURABLE || job->status != OK || job->begun_ns < continued_ns)
+    if (!is_urgent(job) || job->status != OK || job->begun_ns < continued_ns)
         return;
     struct real_disk_counters *counters = &disk->counters;
     counters->average_ns += (job->elapsed_ns - counters->average_ns) >> AVERAGE_SHIFT;
@@ -397,7 +404,7 @@ static int submit_for_later(struct real_disk *disk, const struct disk_request *r
     if (job->fd >= 0)
         file_of(disk, job->handle)->pending++;
     disk->pending++;
-    if (job->op == DISK_WRITE_DURABLE) {
+    if (is_urgent(job)) {
         if (disk->log_pending++ == 0)
             disk->counters.awaited_ns = clock_monotone_ns();
         disk->counters.writes_threaded++;
@@ -414,7 +421,8 @@ static int submit_for_later(struct real_disk *disk, const struct disk_request *r
 static int door_submit(struct disk *door, const struct disk_request *request)
 {
     struct real_disk *disk = real(door);
-    if (request->op != DISK_WRITE_DURABLE || !real_disk_blocks(disk, request->size))
+    if (request->op != DISK_WRITE_DURABLE || !real_disk_blocks(disk, request->size) ||
+        file_of(disk, request->handle)->holds_values)
         return submit_for_later(disk, request);
     disk->counters.writes_inline++;
     int status = door_now(door, request);
@@ -452,7 +460,7 @@ static void finish(struct real_disk *disk, struct disk_job *job, bool tell)
     measure(disk, job);
     disk->pending--;
     note_room_change(disk, job);
-    if (job->op == DISK_WRITE_DURABLE)
+    if (is_urgent(job))
         disk->counters.awaited_ns = --disk->log_pending > 0 ? clock_monotone_ns() : 0;
     if (job->fd >= 0) {
         struct disk_entry *file = file_of(disk, job->handle);

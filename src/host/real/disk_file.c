@@ -67,6 +67,11 @@ bool disk_name_is_temporary(const char *name)
     return length > 4 && strcmp(name + length - 4, ".tmp") == 0;
 }
 
+bool disk_name_is_values(const char *name)
+{
+    return strncmp(name, "values-", strlen("values-")) == 0;
+}
+
 bool disk_name_is_log(const char *name)
 {
     return strncmp(name, "log-", 4) == 0;
@@ -117,7 +122,7 @@ int disk_file_open(int directory, const char *name, bool create, bool *synced)
 {
     int flags = O_RDWR | O_CLOEXEC | (create ? O_CREAT : 0);
     *synced = disk_name_is_log(name);
-    int fd = *synced || strncmp(name, "values-", strlen("values-")) == 0
+    int fd = *synced || disk_name_is_values(name)
                  ? open_direct(directory, name, flags | (*synced ? O_DSYNC : 0))
                  : private_open(directory, name, flags);
     if (fd < 0)

@@ -16,6 +16,7 @@ struct disk_job {
     int directory;        /* descriptor of the data directory */
     int fd;               /* of an operation that takes a handle */
     bool synced;          /* the descriptor was opened with O_DSYNC */
+    bool holds_values;    /* it is that of a value file */
     uint32_t handle;
     uint64_t offset;
     const void *data;
@@ -56,6 +57,7 @@ int disk_file_read(int fd, uint64_t offset, void *data, size_t size);
 bool disk_name_is_valid(const char *name);
 /* Such a file is known only to its writer, who renames it when it is complete. */
 bool disk_name_is_temporary(const char *name);
+bool disk_name_is_values(const char *name);
 bool disk_name_is_log(const char *name);
 
 #endif

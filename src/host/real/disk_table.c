@@ -178,7 +178,10 @@ int disk_table_open(struct disk_table *table, const char *name, bool create, uin
     if (fd < 0)
         return fd;
     struct disk_entry *entry = &table->entries[place];
-    *entry = (struct disk_entry){.used = true, .synced = synced, .temporary = disk_name_is_temporary(name)};
+    *entry = (struct disk_entry){.used = true,
+                                 .synced = synced,
+                                 .temporary = disk_name_is_temporary(name),
+                                 .holds_values = disk_name_is_values(name)};
     if (synced)
         snprintf(entry->name, sizeof entry->name, "%s", name);
     give_descriptor(table, entry, fd);

@@ -19,7 +19,7 @@ struct disk_fetched {
 };
 
 struct disk_entry {
-    bool used, synced, temporary, closing;
+    bool used, synced, temporary, holds_values, closing;
     int fd;           /* -1: it has none now */
     uint32_t pending; /* operations that a thread has, which need `fd` */
     struct disk_fetched fetched;

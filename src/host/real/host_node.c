@@ -441,7 +441,9 @@ void host_node_options(struct node_options *out, struct group_spec *first, uint6
 #ifdef LOCKSTEP_ADVERSARY
 static void halt(void *context, const char *why)
 {
-    host_fail(context, why);
+    struct real_host *host = context;
+    crash_file_note(&host->crashes);
+    host_fail(host, why);
     _exit(EXIT_FAILURE);
 }
 #endif

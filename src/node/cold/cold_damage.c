@@ -4,7 +4,7 @@
  * and the other members are asked for them (service/kv/store/kv_lend.h). What they send is kept here until the service
  * has moved it. Scrubbing then sees to a checkpoint without that file (scrub/scrub_repair.c).
  *
- * A command that meets a damaged value first can neither go on nor be taken back, so the node halts:
+ * A front refuses a command that is seen to need a damaged value. One that meets it unforeseen can neither go on nor be taken back, so the node halts:
  *
  *   - After an update the others have another value. So the file is set aside, and the next start finds that its
  *     checkpoints are damaged, and is filled from the others. If no checkpoint lists the file, it only replays its log.
@@ -60,6 +60,11 @@ bool cold_try_read(void *context, uint64_t place, uint8_t *out, size_t size)
     return fetches_take(&cold_of(member->node)->fetches, place, out) || read_value(member, place, out, size) == OK;
 }
 
+static bool has_others(const struct member *member)
+{
+    return member->spec->member_count > 1 || !member->role->votes;
+}
+
 static void halt(struct member *member, uint64_t place, int error)
 {
     struct node *node = member->node;
@@ -68,13 +73,12 @@ static void halt(struct member *member, uint64_t place, int error)
     char name[DISK_NAME_SIZE_MAX], what[REASON_SIZE];
     (void)value_files_from(member->values, value_place_number(place), &file);
     value_name_print(name, file.name);
-    bool has_others = member->spec->member_count > 1 || !member->role->votes;
-    bool is_refilled = has_others && keeper->is_updating(keeper->context);
+    bool is_refilled = has_others(member) && keeper->is_updating(keeper->context);
     if (file.is_listed && member->started)
         (void)(is_refilled ? aside_put : aside_mark)(node->disk, name);
     const char *advice = !member->started  ? "use another copy, or check the disk"
                          : !file.is_listed ? "nothing is lost: its next start gets the value from the log"
-                         : has_others      ? "nothing is lost: its next start gets the value from the others"
+                         : has_others(member) ? "nothing is lost: its next start gets the value from the others"
                                            : "start it again, and delete or overwrite the keys that it then names";
     (void)snprintf(what, sizeof what, "a value of group %s could not be read back from %s (%s); %s", member->spec->name,
                    name, error_text(error), advice);
@@ -126,16 +130,71 @@ static bool note_lacked(struct member *member, uint64_t place, size_t size)
                         (struct lacked){.place = place, .size = (uint32_t)size});
 }
 
+static void name_key(struct member *member, struct lacked *lacked, struct span key)
+{
+    size_t size = 0;
+    for (; size < key.size && size < KEY_SHOWN_MAX; size++)
+        lacked->key[size] = key.data[size] >= ' ' && key.data[size] <= '~' ? (char)key.data[size] : '?';
+    (void)snprintf(lacked->key + size, sizeof lacked->key - size, "%s", key.size > size ? "..." : "");
+    lacked->has_key = true;
+    if (!has_others(member))
+        scrub_value_is_lost(member, lacked->key);
+}
+
 /* What is beyond the limits is asked for in a later pass. */
-void cold_lack(void *context, uint64_t place, size_t size, struct span description)
+void cold_lack(void *context, uint64_t place, size_t size, struct span key, struct span description)
 {
     struct member *member = context;
     const struct cold_value_message message = {member->node->incarnation, place, description};
     if (lacked_at(member, place) == nullptr && !note_lacked(member, place, size))
         return;
+    if (!lacked_at(member, place)->has_key)
+        name_key(member, lacked_at(member, place), key);
     for (uint32_t i = 0; may_lend(member) && i < member->spec->member_count; i++)
         send(member, member->spec->members[i], COLD_LACK, &message);
 }
+
+/* ---- commands that are foreseen ---- */
+
+static void refuse(struct member *member, const struct lacked *lacked)
+{
+    struct cold *cold = cold_of(member->node);
+    cold->has_refusal = true;
+    if (has_others(member) || lacked == nullptr || !lacked->has_key)
+        (void)snprintf(cold->refusal, sizeof cold->refusal,
+                       "TRYAGAIN nothing was executed: a value is damaged on this node's disk, which is %s",
+                       has_others(member) ? "fetching it from another node" : "finding out its key");
+    else
+        (void)snprintf(cold->refusal, sizeof cold->refusal,
+                       "ERR nothing was executed: the value of the key '%s' is damaged on the disk, and no other node "
+                       "has it; delete or overwrite the key, or restore a backup",
+                       lacked->key);
+}
+
+bool cold_damage_refuses(struct member *member, uint64_t place)
+{
+    const struct lacked *lacked = lacked_at(member, place);
+    if (lacked != nullptr && lacked->bytes == nullptr)
+        refuse(member, lacked);
+    return lacked != nullptr;
+}
+
+/* A mirror may have a sound copy. A file that no checkpoint lists is mended soonest by a restart, if nothing else can. */
+void cold_damage_look(struct member *member, uint64_t place, size_t size)
+{
+    struct value_file_status file;
+    uint8_t *bytes = heap_alloc(member->node->heap, size);
+    (void)value_files_from(member->values, value_place_number(place), &file);
+    if (bytes != nullptr && read_value(member, place, bytes, size) != OK &&
+        (file.is_listed || (has_others(member) && may_lend(member))) && !rule_is_off(member->spec, COLD_DAMAGE_SERVED)) {
+        (void)note_lacked(member, place, size);
+        refuse(member, nullptr);
+        cold_space_hurry(member);
+    }
+    heap_free(member->node->heap, bytes);
+}
+
+/* ---- lending ---- */
 
 static void lend(struct member *member, uint32_t to, struct cold_value_message message)
 {

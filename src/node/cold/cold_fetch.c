@@ -111,7 +111,7 @@ static struct fetch *begin(struct fetch_table *table, struct value_files *files,
         fetch->number += FETCHES_MAX;
     while (fetch->number == 0);
     fetch->is_reading = result == DISK_PENDING;
-    fetch->has_failed = false;
+    fetch->has_failed = !fetch->is_reading && !value_fetch_is_whole(&fetch->value);
     fetch->next_in_bucket = nullptr;
     *link_to(table, place) = fetch;
     list_append(fetch->is_reading ? &table->reading : &table->read, &fetch->link);
@@ -147,6 +147,12 @@ bool fetches_is_reading(const struct fetches *fetches, uint32_t number)
     return fetch != nullptr && fetch->number == number && fetch->is_reading;
 }
 
+bool fetches_has_failed(const struct fetches *fetches, uint64_t place)
+{
+    const struct fetch *fetch = fetches->table != nullptr ? *link_to(fetches->table, place) : nullptr;
+    return fetch != nullptr && fetch->has_failed;
+}
+
 bool fetches_take(struct fetches *fetches, uint64_t place, uint8_t *out)
 {
     struct fetch *fetch = fetches->table != nullptr ? *link_to(fetches->table, place) : nullptr;
@@ -154,7 +160,9 @@ bool fetches_take(struct fetches *fetches, uint64_t place, uint8_t *out)
         return false;
     if (fetch->is_reading && !fetches->disk->await_read(fetches->disk, token_of(fetch)))
         return false;
-    bool is_whole = !fetch->has_failed && value_fetch_copy(&fetch->value, out);
+    bool is_whole = fetch->is_reading ? value_fetch_is_whole(&fetch->value) : !fetch->has_failed;
+    if (is_whole)
+        value_fetch_copy(&fetch->value, out);
     drop(fetches, fetch);
     return is_whole;
 }
@@ -170,7 +178,7 @@ bool fetches_complete(struct fetches *fetches, uint64_t token, int status, int64
               "COLD what completes was begun");
     struct fetch *fetch = &table->all[position];
     fetch->is_reading = false;
-    fetch->has_failed = status != OK;
+    fetch->has_failed = status != OK || (fetch->value.place != 0 && !value_fetch_is_whole(&fetch->value));
     if (fetch->value.place != 0)
         keep(table, fetch, now_ns);
     else

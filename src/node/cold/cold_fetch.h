@@ -18,6 +18,8 @@ struct fetches {
  * if too many are under way. What cannot be read ahead makes the node wait later. */
 uint32_t fetches_want(struct fetches *fetches, struct value_files *files, uint64_t place, size_t size, int64_t now_ns);
 bool fetches_is_reading(const struct fetches *fetches, uint32_t number);
+/* True if it has been read, and is damaged or could not be. */
+bool fetches_has_failed(const struct fetches *fetches, uint64_t place);
 /* Waits if the value's read is under way. False: it is not here, or is damaged. */
 bool fetches_take(struct fetches *fetches, uint64_t place, uint8_t *out);
 /* Takes a whole token of the owner DISK_TOKEN_VALUES. False: it is not of a fetch. */

@@ -9,6 +9,8 @@
 #include "node/cold/cold_fetch.h"
 #include "node/part.h"
 
+enum { KEY_SHOWN_MAX = 40 };
+
 enum cold_message { COLD_LACK = 52, COLD_LEND, COLD_MESSAGES_END }; /* of HEADER_NODE */
 
 struct cold {
@@ -18,7 +20,9 @@ struct cold {
     uint32_t orphan_count, orphan_capacity;
     uint32_t open_count; /* of members that have a door */
     struct fetches fetches;
-    uint32_t awaited; /* by the command that is being probed */
+    uint32_t awaited;          /* by the command that is being probed */
+    char refusal[REASON_SIZE]; /* node_fetch_refusal */
+    bool has_refusal;
 };
 
 struct member_cold {
@@ -35,6 +39,8 @@ struct member_cold {
         uint64_t place;
         uint32_t size;
         uint8_t *bytes; /* that another member has sent; NULL: none has */
+        bool has_key;
+        char key[KEY_SHOWN_MAX + sizeof "..."]; /* printable */
     } *lacked;
     uint32_t lacked_count, lacked_capacity;
     uint32_t condemnations; /* of files, that scrubbing has been told of */
@@ -65,7 +71,12 @@ void cold_space_hurry(struct member *member);
 /* cold_damage.c. The first three are functions of the door. */
 void cold_read(void *context, uint64_t place, uint8_t *out, size_t size);
 bool cold_try_read(void *context, uint64_t place, uint8_t *out, size_t size);
-void cold_lack(void *context, uint64_t place, size_t size, struct span description);
+void cold_lack(void *context, uint64_t place, size_t size, struct span key, struct span description);
+/* For a value that a command wants. True: it is not to be fetched, since it is damaged. Unless another member has
+ * sent it, the refusal is set. */
+bool cold_damage_refuses(struct member *member, uint64_t place);
+/* For one whose fetch has failed. */
+void cold_damage_look(struct member *member, uint64_t place, size_t size);
 void cold_damage_released(struct member *member, uint64_t place);
 void cold_damage_starts(struct member *member);
 void cold_damage_turn(struct member *member);

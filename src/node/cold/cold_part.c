@@ -30,8 +30,12 @@ static void want(void *context, uint64_t place, size_t size)
 {
     struct member *member = context;
     struct cold *cold = cold_of(member->node);
+    if (cold_damage_refuses(member, place))
+        return;
     uint32_t number = fetches_want(&cold->fetches, member->values, place, size, member->node->now_ns);
     cold->awaited = number != 0 ? number : cold->awaited;
+    if (number == 0 && fetches_has_failed(&cold->fetches, place))
+        cold_damage_look(member, place, size);
 }
 
 static void release(void *context, uint64_t place, size_t size)
@@ -76,6 +80,14 @@ uint32_t node_fetch(struct node *node, uint32_t group, const struct command *com
     if (member != nullptr && member->values != nullptr && member->service->probe != nullptr)
         member->service->probe(member->service_self, command);
     return cold->awaited;
+}
+
+const char *node_fetch_refusal(struct node *node)
+{
+    struct cold *cold = cold_of(node);
+    bool has_refusal = cold->has_refusal;
+    cold->has_refusal = false;
+    return has_refusal ? cold->refusal : nullptr;
 }
 
 bool node_is_fetching(const struct node *node, uint32_t number)

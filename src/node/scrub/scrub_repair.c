@@ -119,6 +119,14 @@ void scrub_values_are_damaged(struct node *node, struct value_name name)
     scrub_repair_begin(node, &(struct scrub_file){FILE_VALUES, name.group, name.serial, name.start}, ERROR_CORRUPT);
 }
 
+void scrub_value_is_lost(struct member *member, const char *key)
+{
+    scrub_report(member->node, SCRUB_DAMAGED, member->node->options->id,
+                 "the value of the key '%s' in group %s is damaged, and no other node has it; delete or overwrite the "
+                 "key, or restore a backup",
+                 key, member->spec->name);
+}
+
 /* ---- segments ---- */
 
 static bool replace_segment(struct node *node, const struct repair *repair)

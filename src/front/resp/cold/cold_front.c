@@ -62,14 +62,16 @@ static bool hold(struct connection *connection, uint32_t awaited)
     return front_stall(connection, &for_cold_value) == FRONT_STALL;
 }
 
-bool cold_holds(struct connection *connection, uint32_t group, struct span commands)
+bool cold_holds(struct connection *connection, uint32_t group, struct span commands, const char **refusal)
 {
     uint32_t awaited = 0;
+    (void)node_fetch_refusal(connection->front->node);
     for (struct command command; cold_of(connection->front)->attends && command_next(&commands, &command);) {
         uint32_t number = node_fetch(connection->front->node, group, &command);
         awaited = number != 0 ? number : awaited;
     }
-    return hold(connection, awaited);
+    *refusal = node_fetch_refusal(connection->front->node);
+    return *refusal == nullptr && hold(connection, awaited);
 }
 
 static enum front_outcome await_values(struct front_call *call)
@@ -82,11 +84,15 @@ static enum front_outcome await_values(struct front_call *call)
         bytes = buffer_span(&cold->command);
     struct command command;
     uint32_t awaited = 0;
+    (void)node_fetch_refusal(call->front->node);
     if (command_next(&bytes, &command)) {
         command.flags = front_flags(call->connection);
         awaited = node_fetch(call->front->node, call->group, &command);
     }
     clear_command(cold);
+    const char *refusal = node_fetch_refusal(call->front->node);
+    if (refusal != nullptr)
+        return front_refuse(call, refusal);
     return hold(call->connection, awaited) ? FRONT_STALL : FRONT_PASSED;
 }
 

@@ -4,7 +4,8 @@
 
 #include "front/resp/core/front_internal.h"
 
-/* `commands` are encoded, one behind the other. True: the connection has stalled for their values. */
-bool cold_holds(struct connection *connection, uint32_t group, struct span commands);
+/* `commands` are encoded, one behind the other. True: the connection has stalled for their values. Otherwise
+ * `refusal` is NULL, or the error if one of them is damaged. */
+bool cold_holds(struct connection *connection, uint32_t group, struct span commands, const char **refusal);
 
 #endif

@@ -112,18 +112,32 @@ static void expect_silent_stop(const char *commands)
     client = connect_to(1);
 }
 
-static void a_read_of_a_damaged_value_gets_no_answer(void **)
+static void a_command_that_would_meet_damage_is_refused_until_that_is_mended(void **)
 {
     found_with(nullptr);
-    expect_silent_stop("GET k");
-    ask(client, "GET k", "$5 value");
     assert_int_equal(damage_files(1), 1);
+    ask(client, "MULTI;APPEND k s;EXEC", "+OK +QUEUED -TRYAGAIN nothing was executed: a value is damaged*");
+    ask(client, "APPEND k s;GET k", ":6 $6 values");
+    assert_int_equal(node_counters(node_at(1))->cold_mended, 1);
 }
 
-static void an_update_of_a_damaged_value_is_executed_again(void **)
+static void an_unforeseen_read_of_a_damaged_value_loses_no_checkpoint(void **)
 {
     found_with(nullptr);
-    expect_silent_stop("APPEND k s");
+    ask(client, "RPUSH l k", ":1");
+    node_checkpoint_ask(node_at(1), 0);
+    pass(100);
+    expect_silent_stop("SORT_RO l BY nosort GET *");
+    assert_true(node_counters(node_at(1))->cold_mended == 1 && node_counters(node_at(1))->adoptions == 0);
+    ask(client, "GET k", "$5 value");
+}
+
+static void a_member_is_filled_again_after_an_update_of_a_damaged_value(void **)
+{
+    found_with(nullptr);
+    node_checkpoint_ask(node_at(1), 0);
+    pass(100);
+    expect_silent_stop("EVAL return(redis.call([[APPEND]],[[k]],[[s]])) 0");
     ask(client, "GET k", "$6 values");
 }
 
@@ -162,8 +176,9 @@ int main(void)
         cmocka_unit_test_teardown(data_that_fits_writes_no_file, tear_down),
         cmocka_unit_test_teardown(a_slow_read_holds_up_only_its_connection, tear_down),
         cmocka_unit_test_teardown(a_value_may_change_while_it_is_fetched, tear_down),
-        cmocka_unit_test_teardown(a_read_of_a_damaged_value_gets_no_answer, tear_down),
-        cmocka_unit_test_teardown(an_update_of_a_damaged_value_is_executed_again, tear_down),
+        cmocka_unit_test_teardown(a_command_that_would_meet_damage_is_refused_until_that_is_mended, tear_down),
+        cmocka_unit_test_teardown(an_unforeseen_read_of_a_damaged_value_loses_no_checkpoint, tear_down),
+        cmocka_unit_test_teardown(a_member_is_filled_again_after_an_update_of_a_damaged_value, tear_down),
         cmocka_unit_test_teardown(a_script_that_meets_a_damaged_leaf_is_executed_once, tear_down),
         cmocka_unit_test_teardown(without_the_rule_the_damage_is_served, tear_down),
         cmocka_unit_test_teardown(the_files_go_with_their_group, tear_down),

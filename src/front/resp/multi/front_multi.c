@@ -370,12 +370,13 @@ static enum front_outcome exec(struct front_call *call)
     if (transaction->group == GROUP_SEVERAL)
         return exec_over_groups(call);
     const char *error = front_reach(call->connection, group_of(transaction), (struct span){0});
-    if (error != NULL) { /* the group was dropped meanwhile */
+    if (error == NULL && cold_holds(connection, group_of(transaction), buffer_span(&transaction->queued), &error))
+        return FRONT_STALL;
+    if (error != NULL) { /* the group was dropped meanwhile, or a value is damaged */
         front_multi_reset(connection);
         return answer(call, error);
     }
-    if (cold_holds(connection, group_of(transaction), buffer_span(&transaction->queued)) ||
-        !front_may_submit(connection, group_of(transaction), false))
+    if (!front_may_submit(connection, group_of(transaction), false))
         return FRONT_STALL;
     if (transaction->local_count > 0 && connection->caller.updates > 0) {
         front_stall(connection, &for_answers); /* the answer to an earlier EXEC would be taken for this one's */

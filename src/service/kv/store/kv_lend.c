@@ -24,7 +24,7 @@ void kv_lack(struct kv *kv, uint32_t db, const struct entry *entry, uint64_t ran
                    buffer_append(&description, stub.key_start.data, stub.key_start.size) &&
                    buffer_append(&description, entry_key(entry).data, entry->key_size);
     if (is_made)
-        door->lack(door->context, stub.value->place, stub.value->size, buffer_span(&description));
+        door->lack(door->context, stub.value->place, stub.value->size, entry_key(entry), buffer_span(&description));
     buffer_free(&description);
 }
 

@@ -68,7 +68,7 @@ static bool try_read(void *, uint64_t place, uint8_t *out, size_t size)
     return !shelf.is_damaged[place];
 }
 
-static void lack(void *, uint64_t place, size_t, struct span description)
+static void lack(void *, uint64_t place, size_t, struct span, struct span description)
 {
     shelf.lacked_place = place;
     buffer_clear(&shelf.lacked);
