@@ -7,7 +7,7 @@ enum { STRINGS = 20, ELEMENTS = 200, ELEMENT_SIZE = 400 };
 
 static struct connection *client;
 
-static void halt(void *)
+static void halt(void *, const char *)
 {
     abort();
 }
