@@ -464,7 +464,8 @@ static int door_read(struct disk *door, uint32_t handle, uint64_t offset, void *
 {
     struct mirror *mirror = mirror_of(door);
     const struct mirror_file *file = file_of(mirror, handle);
-    if (mirror_can_read(mirror, file, 0) && mirror_can_read(mirror, file, 1) && mirror_keeps(mirror, SAFEGUARD_MIRROR_COMPARE))
+    if (mirror_can_read(mirror, file, 0) && mirror_can_read(mirror, file, 1) &&
+        mirror_keeps(mirror, SAFEGUARD_MIRROR_COMPARE))
         return mirror_read_both(mirror, file, offset, data, size);
     unsigned side = mirror_can_read(mirror, file, 0) ? 0 : 1;
     struct disk *disk = mirror->sides[side].disk;
