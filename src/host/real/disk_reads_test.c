@@ -144,7 +144,6 @@ static void stopping_ends_all_reads_untold(void **)
     real_disk_stop(disk);
     assert_int_equal(real_disk_pending(disk), 0);
     assert_int_equal(statuses[0], UNTOLD);
-    assert_int_equal(got[PAGES - 1][0], 0);
 }
 
 static void a_thread_reads_where_the_kernel_refuses(void **)

@@ -144,6 +144,7 @@ static void a_transaction_waits_for_the_values_of_its_commands(void **)
     disk_at(1)->completes_later = true;
     send_to(client, "EXEC");
     assert_int_equal(disk_at(1)->pending_count, 2);
+    assert_true(is_parked(client, PARK_COLD));
     pass(100);
     hears(client, "?3 $1 2 :1 :401");
 }
