@@ -39,6 +39,7 @@ enum {
     LEVEL_TX_DO = 12,           /* commands can be marked as part of a transaction */
     LEVEL_RECORDS = 12,         /* transfers and loans consist of a checkpoint's records; any two groups use loans */
     LEVEL_ONE_KEYSPACE = 12,    /* groups with a prefix follow the rules of shards */
+    LEVEL_LARGE = 12,           /* nodes grant disk, so that a group's data may exceed their memory */
     LEVEL_NEWEST = 12,
 };
 

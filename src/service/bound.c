@@ -6,7 +6,8 @@
 enum { REFUSAL_MS = 1000, SCRATCH_MIN = 1 << 20 };
 static const uint64_t BYTES_MAX = UINT64_C(1) << 56;
 
-_Static_assert(sizeof(struct memory_grant) == 8 * GRANT_WORDS && sizeof(struct bound) == 8 * BOUND_WORDS, "all u64");
+_Static_assert(sizeof(struct memory_grant) == 8 * DISK_GRANT_WORDS && sizeof(struct bound) == 8 * BOUND_WORDS,
+               "all u64");
 
 bool bound_words_load(struct span bytes, void *out, size_t count)
 {
@@ -60,22 +61,30 @@ static uint64_t or_unlimited(uint64_t limit)
 
 /* ---- grants ---- */
 
+bool bound_grant_load(struct span bytes, struct memory_grant *out)
+{
+    *out = (struct memory_grant){0};
+    return bound_words_load(bytes, out, bytes.size == 8 * DISK_GRANT_WORDS ? DISK_GRANT_WORDS : GRANT_WORDS);
+}
+
 bool bound_grant_compose(uint16_t op, const struct memory_grant *grant, struct buffer *out)
 {
-    uint8_t bytes[8 * GRANT_WORDS];
+    uint8_t bytes[8 * DISK_GRANT_WORDS];
     size_t at = command_begin(out, op, 0, 1);
-    if (at == SIZE_MAX || !command_argument(out, bound_words_store(bytes, grant, GRANT_WORDS)))
+    if (at == SIZE_MAX || !command_argument(out, bound_words_store(bytes, grant, bound_grant_words(grant))))
         return false;
     command_end(out, at);
     return true;
 }
 
-bool bound_grant_read(const struct group_spec *spec, uint32_t node, struct span argument, struct memory_grant *out)
+bool bound_grant_read(const struct group_spec *spec, uint32_t node, struct span argument, bool takes_disk,
+                      struct memory_grant *out)
 {
     int place = spec_member_place(spec, node);
-    return place >= 0 && place < BOUND_MEMBERS_MAX && bound_words_load(argument, out, GRANT_WORDS) && out->share > 0 &&
+    return place >= 0 && place < BOUND_MEMBERS_MAX && bound_grant_load(argument, out) && out->share > 0 &&
            out->share <= BYTES_MAX && out->bytes <= out->share && out->scratch >= SCRATCH_MIN &&
-           out->scratch <= BYTES_MAX;
+           out->scratch <= BYTES_MAX && argument.size == 8 * bound_grant_words(out) &&
+           out->disk <= (takes_disk && !masks_lies(spec) ? BYTES_MAX : 0) && out->is_crowded <= 1;
 }
 
 /* A grant that was proposed before its node knew of the last want takes nothing from the others' answers. */

@@ -12,7 +12,8 @@
 
 #include "contract/service.h"
 
-enum { GRANT_WORDS = 6, BOUND_WORDS = 9, BOUND_MEMBERS_MAX = 64 };
+/* A grant has GRANT_WORDS, unless it names a disk. */
+enum { GRANT_WORDS = 6, DISK_GRANT_WORDS = 8, BOUND_WORDS = 9, BOUND_MEMBERS_MAX = 64 };
 
 /* All 0 before the first grant. */
 struct bound {
@@ -25,10 +26,18 @@ struct bound {
 bool bound_words_load(struct span bytes, void *out, size_t count);
 struct span bound_words_store(uint8_t *out, const void *in, size_t count);
 
+static inline size_t bound_grant_words(const struct memory_grant *grant)
+{
+    return grant->disk != 0 ? DISK_GRANT_WORDS : GRANT_WORDS;
+}
+/* Of either size. */
+bool bound_grant_load(struct span bytes, struct memory_grant *out);
+
 /* Appends the command with that op, whose one argument is the grant. False when `out` is full. */
 bool bound_grant_compose(uint16_t op, const struct memory_grant *grant, struct buffer *out);
 /* Reads that argument. False: it is malformed, or the node is no member. */
-bool bound_grant_read(const struct group_spec *spec, uint32_t node, struct span argument, struct memory_grant *out);
+bool bound_grant_read(const struct group_spec *spec, uint32_t node, struct span argument, bool takes_disk,
+                      struct memory_grant *out);
 /* Does this grant lower those of all members? */
 bool bound_grant_lowers(const struct group_spec *spec, const struct memory_grant *before,
                         const struct memory_grant *grant, uint64_t wanted_index);

@@ -116,7 +116,7 @@ static void compute(struct row_store *store, uint64_t bytes_max, int64_t now_ms)
 bool row_store_grant(struct row_store *store, uint32_t node, struct span argument, int64_t now_ms)
 {
     struct memory_grant grant, before = find(store, node);
-    if (!bound_grant_read(store->spec, node, argument, &grant))
+    if (!bound_grant_read(store->spec, node, argument, false, &grant))
         return false;
     bool lowers = bound_grant_lowers(store->spec, &before, &grant, store->bound.wanted_index);
     set(store, node, argument);

@@ -269,6 +269,8 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
     kv->voice = out->voice;
     if (kv->foreseen.entries < kv->foreseen.count)
         kv_fetch_foreseen(kv, kv->foreseen.step);
+    if (kv->cold.body_bytes != 0)
+        kv_hold_let_go(kv);
     kv->shard.serves_read = delivery->read;
     if (!delivery->read)
         advance(kv, delivery);

@@ -29,6 +29,8 @@ void kv_execute_delivered(struct kv_call *call, const struct command *command)
     else
         kv_execute(call, command);
     struct kv_meter *meter = &call->kv->meter;
+    if (meter->hold.bytes_max != 0 && meter->end == METER_GOES_ON && !call->read)
+        kv_meter_count_made(call);
     if (meter->end != METER_GOES_ON || meter->on_trial || meter->over_budget ||
         call->kv->pool.usage.work > METER_CHEAP_STEPS)
         settle(call, command);

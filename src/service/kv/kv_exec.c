@@ -216,7 +216,7 @@ void kv_exec(struct kv_call *call)
         return;
     }
     struct kv *kv = call->kv;
-    bool undoable = kv->meter.running && may_be_stopped(kv, call->rest);
+    bool undoable = kv->meter.running && (kv_hold_counts(kv) || may_be_stopped(kv, call->rest));
     if (undoable)
         kv_undo_begin(kv);
     else

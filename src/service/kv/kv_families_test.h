@@ -3,6 +3,7 @@
 #define LOCKSTEP_SERVICE_KV_FAMILIES_TEST_H
 
 #include "service/kv/kv_test.h"
+#include "service/kv/store/kv_coolable.h"
 
 /* K: any key; k: one of the line's family; n: a small number; w: a word; W: many; P: many pairs of number and word. */
 // clang-format off
@@ -77,7 +78,7 @@ static inline const char *draw_line(struct random *random)
 /* Of keys, deadlines and values in the first databases: without versions and uses, which undoing leaves new. */
 static inline uint64_t contents(struct kv *kv, uint32_t databases)
 {
-    uint64_t sum = 0, bytes = databases == KV_OWN ? kv->databases[KV_OWN]->bytes : 0;
+    uint64_t sum = 0, bytes = databases == KV_OWN ? kv->databases[KV_OWN]->bytes : 0, coolable = 0;
     for (uint32_t db = 0; db < databases; db++) {
         const struct table *table = kv->databases[db]->table;
         struct table_cursor cursor;
@@ -89,6 +90,9 @@ static inline uint64_t contents(struct kv *kv, uint32_t databases)
             items_check(&row);
             assert_false(entry->noted);
             bytes += kv_store_charge(kv, entry);
+            if (db != KV_OWN)
+                coolable += row.root != NULL ? coolable_of_row(items_count(&row), items_bytes(&row))
+                                             : coolable_of_string(entry_value_size(entry));
             sum = hash_mix(sum + db, kv_table_hash(table, entry_key(entry)) + (uint64_t)entry_deadline_ms(entry));
             sum = hash_mix(sum, row.root != NULL ? entry->encoding : kv_table_hash(table, entry_string(kv, entry)));
             for (struct item item; items_next(&items, &item);)
@@ -96,6 +100,7 @@ static inline uint64_t contents(struct kv *kv, uint32_t databases)
         }
     }
     assert_int_equal(bytes, kv->bytes);
+    assert_int_equal(coolable, kv->memory.coolable_bytes);
     return sum;
 }
 

@@ -44,6 +44,14 @@ static bool keeps_shape(const struct kv *kv, const struct spot *spot, size_t val
            entry_deadline_ms(entry) == KV_NEVER && !checkpoint_wants(kv, spot);
 }
 
+static bool is_within_bound(const struct kv *kv, uint64_t bytes)
+{
+    const struct service_memory *memory = &kv->memory;
+    if (memory->disk == 0)
+        return bytes <= memory->bound;
+    return bytes <= memory->disk && bytes - memory->coolable_bytes <= memory->bound;
+}
+
 static bool set(struct kv *kv, struct spot *spot, struct span value, bool admitted, struct buffer *reply)
 {
     static const char ok[] = "+OK\r\n";
@@ -51,7 +59,7 @@ static bool set(struct kv *kv, struct spot *spot, struct span value, bool admitt
     uint64_t bytes = kv->bytes + entry_charge(spot->key.size, value.size, KV_NEVER);
     bool bounded = kv->memory.share != 0;
     if (value.size > VALUE_SIZE_MAX || (spot->block != NULL && spot->block->type != TYPE_STRING) ||
-        bytes > kv->bytes_max || (bounded && bytes > kv->memory.bound))
+        bytes > kv->bytes_max || (bounded && !is_within_bound(kv, bytes)))
         return false;
     if (bounded && (kv->checkpoint.running || kv->garbage != NULL || kv->pool.garbage != NULL))
         kv_make_room(kv, 0);

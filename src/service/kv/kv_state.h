@@ -115,6 +115,18 @@ static inline uint64_t kv_bytes(const struct kv *kv)
     return kv->bytes > kv->tx.shared_bytes ? kv->bytes - kv->tx.shared_bytes : 0;
 }
 
+/* What the bound of the memory does not count of them. */
+static inline uint64_t kv_bytes_on_disk(const struct kv *kv)
+{
+    return kv->memory.disk != 0 ? kv->memory.coolable_bytes : 0;
+}
+
+/* What it does count of kv.bytes. */
+static inline uint64_t kv_bytes_in_memory(const struct kv *kv)
+{
+    return kv->bytes - kv_bytes_on_disk(kv);
+}
+
 static inline struct items entry_items(struct kv *kv, const struct entry *entry)
 {
     return (struct items){&kv->pool, entry_root(entry)};

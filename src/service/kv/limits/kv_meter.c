@@ -6,6 +6,7 @@
 #include "service/kv/call/kv_answer.h"
 #include "service/kv/limits/kv_bound.h"
 #include "service/kv/kv_rules.h"
+#include "service/kv/limits/kv_reach.h"
 #include "service/kv/route/kv_route.h"
 
 enum {
@@ -90,7 +91,35 @@ static bool stop_for_memory(struct kv *kv, uint64_t needed_bytes, bool grows)
     return stop(kv, METER_LACKS_MEMORY, error);
 }
 
+bool kv_meter_refuse(struct kv *kv, const char *error)
+{
+    if (kv->meter.end == METER_GOES_ON)
+        kv->meter.needed_bytes = UINT64_MAX; /* no want is left for that */
+    return stop(kv, METER_LACKS_MEMORY, error);
+}
+
+static bool stop_for_disk(struct kv *kv)
+{
+    char error[sizeof kv->meter.error];
+    struct text text = text_begin(error, sizeof error);
+    text_add(&text, "OOM command not allowed: it needs more than the ");
+    text_add_u64(&text, kv->memory.disk);
+    text_add(&text, " bytes of data that the nodes' disks allow for this group; delete keys, or give the nodes more "
+                    "disk space");
+    return kv_meter_refuse(kv, error);
+}
+
 /* ---- memory ---- */
+
+/* The store's count of bytes at some moment, and how many of those the bound does not count. */
+struct data {
+    uint64_t bytes, on_disk;
+};
+
+static struct data data_now(const struct kv *kv)
+{
+    return (struct data){kv->bytes, kv_bytes_on_disk(kv)};
+}
 
 static bool is_bounded(const struct kv *kv)
 {
@@ -98,9 +127,10 @@ static bool is_bounded(const struct kv *kv)
 }
 
 /* What undoing holds: its copies, and the parts of rows and databases that the store has let go of. */
-static uint64_t undo_bytes(const struct kv *kv, uint64_t data_bytes)
+static uint64_t undo_bytes(const struct kv *kv, struct data data)
 {
-    uint64_t let_go = beyond(kv->meter.bytes_before + kv->pool.usage.made, data_bytes);
+    uint64_t before = kv->meter.bytes_before - kv->meter.on_disk_before;
+    uint64_t let_go = beyond(before + kv->pool.usage.made, beyond(data.bytes, data.on_disk));
     return kv->undo.bytes + smaller(kv->undo.row_bytes, let_go);
 }
 
@@ -118,36 +148,55 @@ static uint64_t own_scratch(const struct kv *kv, uint64_t share)
 }
 
 /* The bound that this would take; 0: any. Scratch memory beyond the command's own comes out of the bound too. */
-static uint64_t bound_needed(const struct kv *kv, uint64_t data_bytes, uint64_t growth, uint64_t scratch)
+static uint64_t bound_needed(const struct kv *kv, struct data data, uint64_t growth, uint64_t scratch)
 {
     uint64_t own = own_scratch(kv, kv->memory.share);
     uint64_t shared = kv->tx.shared_bytes;
     const struct meter_step *step = tx_step_meter(kv);
     if (step != NULL) {
-        uint64_t rows = step_rows(kv, step, data_bytes);
+        uint64_t rows = step_rows(kv, step, data.bytes);
         shared += rows;
         scratch += smaller(rows, step->rewritten);
     }
-    uint64_t more = growth + beyond(scratch + undo_bytes(kv, data_bytes), own);
-    return more == 0 ? 0 : beyond(data_bytes, shared) + more;
+    uint64_t more = growth + beyond(scratch + undo_bytes(kv, data), own);
+    return more == 0 ? 0 : beyond(data.bytes, shared + data.on_disk) + more;
+}
+
+static bool fits_disk(const struct kv *kv, struct data data, uint64_t growth, uint64_t disk_max)
+{
+    if (kv->memory.disk == 0 || growth == 0)
+        return true;
+    const struct meter_step *step = tx_step_meter(kv);
+    uint64_t shared = kv->tx.shared_bytes + (step != NULL ? step_rows(kv, step, data.bytes) : 0);
+    return beyond(data.bytes, shared) + growth <= disk_max;
+}
+
+static bool allows(struct kv *kv, struct data data, uint64_t growth, uint64_t scratch)
+{
+    if (!is_bounded(kv))
+        return true;
+    if (!fits_disk(kv, data, growth, kv->meter.disk_max))
+        return stop_for_disk(kv);
+    if (kv_hold_counts(kv) && !kv_hold_allows(kv, growth + scratch))
+        return false;
+    uint64_t needed = bound_needed(kv, data, growth, scratch);
+    return needed <= kv->meter.bytes_max || stop_for_memory(kv, needed, growth > 0);
 }
 
 bool kv_meter_allows(struct kv *kv, uint64_t data_bytes, uint64_t growth, uint64_t scratch)
 {
-    if (!is_bounded(kv))
-        return true;
-    uint64_t needed = bound_needed(kv, data_bytes, growth, scratch);
-    return needed <= kv->meter.bytes_max || stop_for_memory(kv, needed, growth > 0);
+    return allows(kv, (struct data){data_bytes, kv_bytes_on_disk(kv)}, growth, scratch);
 }
 
 bool kv_meter_has_room(const struct kv *kv, uint64_t growth)
 {
-    return !is_bounded(kv) || bound_needed(kv, kv->bytes, growth, 0) <= kv->memory.bound;
+    return !is_bounded(kv) || (bound_needed(kv, data_now(kv), growth, 0) <= kv->memory.bound &&
+                               fits_disk(kv, data_now(kv), growth, kv->memory.disk));
 }
 
 bool kv_meter_has_scratch(const struct kv *kv, uint64_t bytes)
 {
-    return !is_bounded(kv) || bound_needed(kv, kv->bytes, 0, bytes) <= kv->memory.bound;
+    return !is_bounded(kv) || bound_needed(kv, data_now(kv), 0, bytes) <= kv->memory.bound;
 }
 
 /* A single command has no budget, but one that names the same keys thousands of times could run for minutes. */
@@ -170,7 +219,8 @@ bool kv_meter_allows_items(struct kv_call *call, uint64_t bytes)
         return stop_for_work(kv);
     uint64_t made = kv->pool.usage.made - kv->meter.made_before;
     bool stays = (call->spec->flags & CMD_DENYOOM) != 0;
-    return kv_meter_allows(kv, kv->meter.data_bytes, stays ? made : 0, stays ? bytes : made + bytes);
+    return allows(kv, (struct data){kv->meter.data_bytes, kv->meter.on_disk}, stays ? made : 0,
+                  stays ? bytes : made + bytes);
 }
 
 /* To be undone, a command that replaces or deletes a string needs a copy of it. One that patches it does not. A
@@ -225,7 +275,7 @@ static uint64_t within_row(struct kv *kv, const struct entry *entry, uint64_t by
 {
     const struct meter_step *step = tx_step_meter(kv);
     if (entry != NULL && entry->noted)
-        bytes = smaller(bytes, kv->undo.bytes + kv->undo.row_bytes - undo_bytes(kv, kv->bytes));
+        bytes = smaller(bytes, kv->undo.bytes + kv->undo.row_bytes - undo_bytes(kv, data_now(kv)));
     else if (step != NULL && !kv->undo.running)
         bytes = smaller(bytes, beyond(step_rows(kv, step, kv->bytes), step->rewritten));
     return smaller(bytes, kv_store_charge(kv, entry));
@@ -299,13 +349,17 @@ static bool admits_memory(struct kv_call *call)
         kv->meter.bytes_max += kv->memory.share / 12;
     if (call->read && !grows)
         kv->meter.bytes_max += more_scratch_for_read(kv);
+    kv->meter.disk_max = kv->memory.disk + (grows ? 0 : kv->memory.disk / 8 + MARGIN_BYTES_MAX);
+    if (grows && call->spec->group == GROUP_QUEUES && moves_message(call))
+        kv->meter.disk_max += kv->memory.share / 12;
     kv->meter.data_bytes = kv->bytes;
+    kv->meter.on_disk = kv_bytes_on_disk(kv);
     kv->meter.made_before = kv->pool.usage.made;
     /* The store asks for a string by itself, and knows what it replaces. */
     uint64_t growth = !grows ? 0 : call->spec->op < OP_TYPES_FIRST ? 0 : call->rest.size;
     uint64_t copies = 0, spared = 0; /* the second are made only if a checkpoint goes on */
     if (kv->undo.running || kv_meter_counts_rewrites(kv)) {
-        bool near_bound = bound_needed(kv, kv->bytes, growth, kv->bytes) > kv->meter.bytes_max;
+        bool near_bound = bound_needed(kv, data_now(kv), growth, kv->bytes) > kv->meter.bytes_max;
         uint64_t rewritten = leaves_rewritten(call, near_bound);
         copies = near_bound ? (kv->undo.running ? strings_replaced(call, &spared) : 0) + rewritten : 0;
         if (!kv_meter_allows(kv, kv->bytes, growth, copies))
@@ -450,7 +504,7 @@ bool kv_meter_admits(struct kv_call *call)
     /* Inside a script the estimate of script_price.c takes the place of this. */
     if (kv->meter.on_trial && !kv->meter.in_script && may_be_long(call))
         return stop_for_time(kv);
-    return !is_bounded(kv) || admits_memory(call);
+    return !is_bounded(kv) || ((!kv_hold_counts(kv) || kv_reach_admits(call)) && admits_memory(call));
 }
 
 void kv_meter_count_busy(struct kv_call *call)
@@ -470,6 +524,14 @@ void kv_meter_count_busy(struct kv_call *call)
     int64_t busy_ns = (int64_t)smaller(NS_A_STEP * steps + (NS_A_WASTED_STEP - NS_A_STEP) * wasted,
                                        BUSY_MS_MAX * NS_PER_MS);
     *until_ns = (*until_ns > now_ns ? *until_ns : now_ns) + busy_ns;
+}
+
+void kv_meter_count_made(struct kv_call *call)
+{
+    int64_t now_ns = call->time_ms * NS_PER_MS, *until_ns = kv_meter_busy_until_ns(call);
+    int64_t busy_ns = kv_hold_busy_ns(call->kv);
+    if (busy_ns > 0)
+        *until_ns = (*until_ns > now_ns ? *until_ns : now_ns) + busy_ns;
 }
 
 void kv_meter_turn_away(struct kv_call *call, const struct command *command)

@@ -8,6 +8,9 @@
  * Memory. The data of a group has a bound (kv_bound.h). A command may also take some scratch memory, for temporary
  * results and for undoing it. One that needs more fails with -OOM, or is deferred while the nodes can still grant more.
  *
+ * Where the nodes grant disk, that bound is for the resident bytes (contract/memory.h), and what a command adds counts
+ * as resident until it has ended. The logical bytes must then stay within the disk, for which no command waits.
+ *
  * Work is counted in steps, where it is done: in rows, in the store, and by kv_work. A step is about as long as an
  * instruction of Lua. A script, or a whole transaction, has a budget of script-max-steps. A transaction is forgiven a
  * small amount for each command, and its one longest command, which its client could have sent alone.
@@ -21,6 +24,7 @@
 #define LOCKSTEP_SERVICE_KV_METER_H
 
 #include "service/kv/call/kv_call.h"
+#include "service/kv/limits/kv_hold.h"
 
 /* --- around a delivered command --- */
 
@@ -32,6 +36,8 @@ enum {
 void kv_meter_begin_trial(struct kv_call *call, const struct command *command);
 /* The group pays for the command's work with agreed time, unless that was cheap. */
 void kv_meter_count_busy(struct kv_call *call);
+/* The same for the data that an update of a large group has made (kv_hold_busy_ns). */
+void kv_meter_count_made(struct kv_call *call);
 /* For one that lacked time or memory: it gets an error, or it is hindered (tx/tx_state.h) and has no answer. */
 void kv_meter_turn_away(struct kv_call *call, const struct command *command);
 
@@ -49,6 +55,9 @@ static inline void kv_meter_begin(struct kv_call *call, const struct command *co
     if (factor > 1)
         kv->meter.work_max /= factor;
     kv->meter.bytes_before = kv->bytes;
+    kv->meter.on_disk_before = kv_bytes_on_disk(kv);
+    kv->meter.disk_max = kv->memory.disk;
+    kv_hold_begin(kv);
     kv->pool.usage = (struct item_usage){0};
     if (*kv_meter_busy_until_ns(call) - METER_BUSY_NS > call->time_ms * NS_PER_MS)
         kv_meter_begin_trial(call, command);
@@ -76,6 +85,9 @@ static inline bool kv_meter_counts_rewrites(const struct kv *kv)
 bool kv_meter_allows_rewrite(struct kv_call *call, uint64_t bytes);
 /* The same in any case, for one that changes so many scattered places of a row that it has not edited yet. */
 bool kv_meter_allows_scattered(struct kv_call *call, const struct entry *entry, uint64_t places);
+
+/* Stops the command with that error, for a lack of room that no grant would mend. */
+bool kv_meter_refuse(struct kv *kv, const char *error);
 
 /* These stop nothing. Could the data grow by so much, or the command take so much scratch memory? */
 bool kv_meter_has_room(const struct kv *kv, uint64_t growth);

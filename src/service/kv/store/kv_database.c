@@ -37,6 +37,7 @@ void kv_database_replace(struct kv *kv, uint32_t db, struct database *database)
         kv_undo_note_database(kv, db);
     kv_gone_note_database(kv, db);
     kv->bytes += database->bytes - kv->databases[db]->bytes;
+    kv->memory.coolable_bytes += database->coolable - kv->databases[db]->coolable;
     kv_database_release(kv, kv->databases[db]);
     kv->databases[db] = database;
     kv->removals.any = kv->index;

@@ -7,6 +7,7 @@
 #include "base/panic.h"
 #include "contract/level.h"
 #include "service/kv/kv_rules.h"
+#include "service/kv/store/kv_coolable.h"
 #include "service/kv/store/kv_section.h"
 #include "service/kv/store/kv_snapshot.h"
 #include "service/kv/store/kv_store_inside.h"
@@ -75,6 +76,22 @@ static inline void charge(struct kv *kv, const struct spot *spot, uint64_t befor
         slot_index_charge(index, spot->key, spot->hash, 0, after - before);
 }
 
+/* The service's own values never go cold, and the copies in a workspace are gone before they could. */
+static inline void count_coolable(struct kv *kv, const struct spot *spot, uint64_t before, uint64_t after)
+{
+    struct database *database = kv->databases[spot->db];
+    if (after == before || spot->db == KV_OWN || database->has_copies)
+        return;
+    database->coolable += after - before;
+    kv->memory.coolable_bytes += after - before;
+}
+
+/* Without a row. */
+static inline uint64_t block_coolable(const struct entry *entry)
+{
+    return entry == NULL ? 0 : coolable_of_string(entry_value_size(entry));
+}
+
 static inline void unindex(struct kv *kv, const struct spot *spot)
 {
     struct slot_index *index = index_of(kv, spot);
@@ -115,8 +132,12 @@ static void count_fields(struct kv *kv, const struct spot *spot, const struct en
 /* The row of a spot's block begins or ceases to count, in the accounting and among those with fields that expire. */
 static inline void count_row(struct kv *kv, const struct spot *spot, const struct entry *entry, bool counts)
 {
-    uint64_t bytes = row_charge(entry_items(kv, entry));
+    const struct items row = entry_items(kv, entry);
+    uint64_t bytes = row_charge(row), coolable = 0;
+    if (bytes >= ROW_CHARGE + MEMORY_COOLABLE_BYTES_MIN)
+        coolable = coolable_of_row(items_count(&row), bytes - ROW_CHARGE);
     charge(kv, spot, counts ? 0 : bytes, counts ? bytes : 0);
+    count_coolable(kv, spot, counts ? 0 : coolable, counts ? coolable : 0);
     if (entry->type != TYPE_HASH || entry->encoding != ENCODING_INDEXED)
         return;
     struct item_usage usage = kv->pool.usage; /* when this is done depends on the member's checkpoint */
@@ -249,6 +270,7 @@ bool kv_store_enter(struct kv *kv, uint32_t db, struct entry *entry, int64_t dea
         return false;
     set_deadline(kv, &spot, entry, deadline_ms);
     charge(kv, &spot, 0, block_charge(entry));
+    count_coolable(kv, &spot, 0, block_coolable(entry));
     count_row(kv, &spot, entry, true);
     if (entry->type == TYPE_QUEUE)
         list_queue(kv, &spot, true);
@@ -400,6 +422,14 @@ static bool may_grow(struct kv *kv, const struct spot *spot, uint64_t after, boo
            kv->bytes + after - old <= bytes_max;
 }
 
+/* A string that becomes too short to go cold needs more of the memory than it did. */
+static bool may_shrink(struct kv *kv, const struct spot *spot, size_t value_size, uint64_t bytes_max)
+{
+    return kv->memory.disk == 0 || bytes_max == UINT64_MAX || block_coolable(spot->block) == 0 ||
+           value_size >= MEMORY_COOLABLE_BYTES_MIN || value_size <= RESIDENT_STRING_BYTES ||
+           kv->hooks->allows(kv, kv->bytes, value_size - RESIDENT_STRING_BYTES, 0);
+}
+
 /* The block is in the table, and has the room. `before` is what the old one was charged. */
 static void become_string(struct kv *kv, struct spot *spot, struct entry *entry, size_t value_size, int64_t deadline_ms,
                           uint64_t before)
@@ -427,6 +457,8 @@ static struct entry *shape(struct kv *kv, struct spot *spot, size_t value_size, 
     uint64_t before = block_charge(spot->block), after = entry_charge(spot->key.size, value_size, deadline_ms);
     if (after > before && !may_grow(kv, spot, after, keep && value_size == entry_value_size(spot->block), bytes_max))
         return NULL;
+    if (after < before && !may_shrink(kv, spot, value_size, bytes_max))
+        return NULL;
     if (value_size >= LARGE_STRING_BYTES && (after > before || checkpoint_wants(kv, spot)))
         kv->hooks->make_room(kv, value_size);
     if (deadline_ms != KV_NEVER && !kv_deadlines_reserve(&kv->databases[spot->db]->deadlines))
@@ -435,12 +467,14 @@ static struct entry *shape(struct kv *kv, struct spot *spot, size_t value_size, 
         kv_undo_note(kv, spot);
     mark_write(kv, spot);
     uint32_t use = kv_use_next(kv, spot, kv->index);
+    uint64_t coolable = block_coolable(spot->block);
     struct entry *entry = shared != NULL ? place_stub(kv, spot, shared, deadline_ms)
                                          : block_for(kv, spot, value_size, deadline_ms, keep);
     if (entry == NULL)
         return NULL;
     entry->use = use;
     entry->noted |= kv->undo.running && !keep;
+    count_coolable(kv, spot, coolable, coolable_of_string(value_size));
     become_string(kv, spot, entry, value_size, deadline_ms, before);
     return entry;
 }
@@ -463,6 +497,7 @@ const char *kv_store_put_back(struct kv *kv, struct spot *spot, struct entry *bl
     *entry_field(block) = (struct deadline_field){.at_ms = KV_NEVER};
     if (!exchange_block(kv, spot, block))
         return KV_ERROR_MEMORY;
+    count_coolable(kv, spot, 0, block_coolable(block));
     become_string(kv, spot, block, entry_value_size(block), deadline_ms, 0);
     kv_work(kv, entry_value_size(block) / KV_BYTES_A_STEP);
     return NULL;
@@ -549,6 +584,7 @@ void kv_store_give_row(struct kv *kv, struct spot *spot, struct items row, enum 
         entry = shape(kv, spot, room, deadline_ms, false, NULL, UINT64_MAX);
         invariant(entry != NULL, "KV-STORE room for a row was seen to");
         charge(kv, spot, room, ENTRY_ROOT_SIZE);
+        count_coolable(kv, spot, coolable_of_string(room), 0);
         if (type == TYPE_QUEUE)
             list_queue(kv, spot, true);
     }
@@ -607,6 +643,7 @@ const char *kv_store_drop(struct kv *kv, struct spot *spot)
     kv_gone_note(kv, spot);
     invariant(kv->databases[spot->db]->bytes >= block_charge(spot->block), "KV-STORE each entry has been charged for");
     charge(kv, spot, block_charge(spot->block), 0);
+    count_coolable(kv, spot, block_coolable(spot->block), 0);
     unindex(kv, spot);
     kv_table_remove(kv->databases[spot->db]->table, spot->hash, spot->block);
     if (spot->db != KV_OWN)

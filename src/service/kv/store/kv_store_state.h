@@ -18,6 +18,7 @@ struct database {
     struct items due;    /* hashes with fields that expire, by the key (first deadline, key) */
     struct items queues; /* the hashes of the keys that are queues; no part of the state */
     uint64_t bytes;      /* charged for the entries */
+    uint64_t coolable;   /* of those bytes (kv_coolable.h) */
     uint32_t users;      /* the service, a checkpoint, what undoes a flush */
     bool has_copies;     /* it stands in for another, so what leaves it is not gone (kv_gone.h) */
     struct slot_index slots;

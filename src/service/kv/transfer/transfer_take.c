@@ -14,20 +14,29 @@ void kv_transfer_take(struct kv_call *call)
 
 /* ---- memory ---- */
 
-/* A node that hosts both shards may be full. It gets a slice's memory back only after the decision, so the receiver may
- * pass its bound by a little. That comes out of the memory which a node grants to no group. */
+/* A disk has room for far more than is granted, so it lends as much as any slice can take. */
+static bool fits_disk(const struct kv *kv, uint64_t bytes)
+{
+    return kv->memory.disk == 0 || kv->bytes + bytes <= kv->memory.disk + kv->memory.share;
+}
+
+/* What arrives is in memory at first. A node that hosts both shards may be full. It gets a slice's memory back only
+ * after the decision, so the receiver may pass its bound by a little. That comes out of the memory which a node grants
+ * to no group. */
 static bool fits(const struct kv *kv, uint64_t bytes)
 {
     const struct service_memory *memory = &kv->memory;
-    return bytes <= kv->admitted_max && kv->bytes + bytes <= kv->admitted_max &&
-           (memory->share == 0 || kv->bytes + bytes <= memory->bound + memory->share / TRANSFER_LOAN_PARTS);
+    return bytes <= kv->admitted_max && kv->bytes + bytes <= kv->admitted_max && fits_disk(kv, bytes) &&
+           (memory->share == 0 ||
+            kv_bytes_in_memory(kv) + bytes <= memory->bound + memory->share / TRANSFER_LOAN_PARTS);
 }
 
 /* Asks the nodes for a bound with room for so many bytes more. False: they have refused that just now. */
 static bool ask_for(struct kv *kv, uint64_t bytes)
 {
-    return bytes <= kv->admitted_max && kv->memory.share != 0 &&
-           (kv->bytes + bytes <= kv->memory.bound || kv_bound_may_grow(kv, kv->bytes + bytes, false));
+    uint64_t needed = kv_bytes_in_memory(kv) + bytes;
+    return bytes <= kv->admitted_max && kv->memory.share != 0 && fits_disk(kv, bytes) &&
+           (needed <= kv->memory.bound || kv_bound_may_grow(kv, needed, false));
 }
 
 /* ---- staging ---- */

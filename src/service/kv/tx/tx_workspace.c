@@ -537,6 +537,7 @@ static void clear(struct kv *kv)
         if (kv->databases[db]->table->count > 0) {
             invariant(space->error != NULL, "KV-TX commands find their keys through the workspace");
             kv->bytes -= kv->databases[db]->bytes;
+            kv->memory.coolable_bytes -= kv->databases[db]->coolable;
             kv_database_release(kv, kv->databases[db]);
             kv->tx.spares[db] = NULL;
         }

@@ -4,6 +4,7 @@
 
 #include "base/map.h"
 #include "service/kv/call/kv_answer.h"
+#include "service/kv/limits/kv_hold.h"
 
 enum { REPEATS_MAX = 1000000, STEPS_A_DRAW = 50 };
 #define ERROR_REPEATS "ERR value is out of range, a negative count draws at most 1000000 members and 512 MiB"
@@ -73,6 +74,8 @@ void kv_draw_answer(struct kv_call *call, const struct kv_draw *draw, const stru
         kv_call_error(call, ERROR_REPEATS);
         return;
     }
+    if (count > 1 && !kv_may_hold_places(call, urn->value, all ? UINT64_MAX : count + count * urn->blanks / urn->count))
+        return;
     if (draw->counted)
         kv_call_array(call, draw->paired && !call->resp3 ? 2 * count : count);
     else if (count == 0)

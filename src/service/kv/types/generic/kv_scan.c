@@ -6,6 +6,7 @@
 #include "service/kv/call/kv_answer.h"
 #include "service/kv/call/kv_glob.h"
 #include "service/kv/call/kv_value.h"
+#include "service/kv/limits/kv_hold.h"
 #include "service/kv/types/set/kv_set.h"
 #include "service/kv/shard/kv_shard.h"
 
@@ -212,6 +213,8 @@ void kv_value_scan(struct kv_call *call, const struct kv_scanner *scanner)
             scan_end(call, position, found);
             return;
         }
+        if (!kv_may_hold_item(call, &value, item))
+            return;
         last = position;
         struct span name = kv_key_name(item.key, indexed ? NAMED_HEAD_SIZE : scanner->packed_head_size);
         if (matches(call->kv, scan.pattern, name))

@@ -216,7 +216,8 @@ static bool find_hits(struct kv_call *call, const struct search *search, struct 
     for (size_t i = 0, count = globe_cover(&search->area, ranges); i < count; i++) {
         struct items_cursor cursor = items_from(&zset->items, kv_zset_below(zset, ranges[i].begin, false));
         for (struct hit hit; kv_zset_next(zset, &cursor, &hit.scored) && hit.scored.score < ranges[i].end;) {
-            if (!kv_meter_allows_work(call, STEPS_A_POINT + search->area.vertex_count / 2))
+            if (!kv_meter_allows_work(call, STEPS_A_POINT + search->area.vertex_count / 2) ||
+                !kv_may_hold_bytes(call, zset, SORTED_HEAD_SIZE + hit.scored.member.size))
                 return false;
             if (!globe_contains(&search->area, globe_point_of(hit.scored.score), &hit.distance))
                 continue;

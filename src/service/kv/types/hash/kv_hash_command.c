@@ -2,6 +2,8 @@
 #include <stdckdint.h>
 
 #include "service/kv/types/hash/kv_hash.h"
+#include "service/kv/call/kv_answer.h"
+#include "service/kv/limits/kv_hold.h"
 #include "service/kv/types/kv_draw.h"
 #include "service/kv/types/kv_float.h"
 
@@ -128,8 +130,17 @@ void kv_hmget(struct kv_call *call)
     if (!look(call, &hash))
         return;
     kv_call_array(call, call->argc - 1);
-    while (kv_call_more(call))
+    /* Each field has been counted as an average one. */
+    uint64_t usual = HOLD_LEAF_BYTES;
+    if (kv_hold_counts(call->kv) && hash.spot.entry != NULL)
+        usual += items_bytes(&hash.items) / items_count(&hash.items);
+    while (kv_call_more(call)) {
+        size_t begin = kv_answer_position(call);
         kv_hash_answer(call, &hash, kv_call_next(call));
+        uint64_t size = kv_answer_position(call) - begin;
+        if (size > usual && !kv_may_hold_bytes(call, &hash, size - usual))
+            return;
+    }
 }
 
 void kv_hlen(struct kv_call *call)

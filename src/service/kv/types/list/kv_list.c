@@ -1,5 +1,6 @@
 /* Lists (kv_list.h): pushing, and the commands that go by position. */
 #include "service/kv/types/list/kv_list.h"
+#include "service/kv/limits/kv_hold.h"
 
 /* A packed list stays so up to list-max-listpack-size, and another one becomes so at half of that. A negative size
  * stands for 4, 8, 16, 32 or 64 KiB. */
@@ -138,6 +139,8 @@ void kv_lrange(struct kv_call *call)
     if (!find_range(call, &range))
         return;
     kv_call_looked(call, &range.list.spot);
+    if (!kv_may_hold_range(call, &range.list, range.first, range.count))
+        return;
     kv_call_array(call, range.count);
     struct items_cursor cursor = items_from(&range.list.items, range.first);
     for (struct item item; range.count > 0 && items_next(&cursor, &item); range.count--)

@@ -1,6 +1,7 @@
 /* The commands that take from an end of a list, at once or when there is something. */
 #include "base/panic.h"
 #include "service/kv/call/kv_answer.h"
+#include "service/kv/limits/kv_hold.h"
 #include "service/kv/types/list/kv_list.h"
 #include "service/kv/wait/kv_wait.h"
 
@@ -21,6 +22,8 @@ static void take(struct kv_call *call, struct kv_value *list, bool right, int64_
 {
     uint64_t length = items_count(&list->items);
     uint64_t count = wanted == SINGLE ? 1 : (uint64_t)wanted < length ? (uint64_t)wanted : length;
+    if (!kv_may_hold_range(call, list, right ? length - count : 0, count))
+        return;
     if (wanted != SINGLE)
         kv_call_array(call, count);
     struct items_cursor cursor = items_from(&list->items, right ? length : 0);

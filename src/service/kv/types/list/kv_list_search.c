@@ -7,18 +7,28 @@ struct search {
     struct span element;
     bool from_right;
     uint64_t steps_left;
+    struct kv_call *call; /* NULL: what it passes has been allowed before (kv_hold.h) */
+    const struct kv_value *list;
+    bool is_refused; /* and an error has been answered */
 };
 
-static struct search search_in(const struct kv_value *list, struct span element, bool from_right)
+static struct search search_in(struct kv_call *call, const struct kv_value *list, struct span element, bool from_right)
 {
-    return (struct search){items_from(&list->items, from_right ? items_count(&list->items) : 0), element, from_right,
-                           UINT64_MAX};
+    return (struct search){.cursor = items_from(&list->items, from_right ? items_count(&list->items) : 0),
+                           .element = element,
+                           .from_right = from_right,
+                           .steps_left = UINT64_MAX,
+                           .call = kv_hold_counts(call->kv) ? call : NULL,
+                           .list = list};
 }
 
 static bool next_match(struct search *search, uint64_t *rank)
 {
     struct item item;
     while (search->steps_left > 0 && (search->from_right ? items_previous : items_next)(&search->cursor, &item)) {
+        search->is_refused = search->call != NULL && !kv_may_hold_item(search->call, search->list, item);
+        if (search->is_refused)
+            return false;
         search->steps_left--;
         search->cursor.pool->usage.work += item.value.size == search->element.size ? item.value.size / 64 : 0;
         if (span_equal(item.value, search->element)) {
@@ -44,10 +54,11 @@ void kv_linsert(struct kv_call *call)
     if (kv_call_failed(call, after || kv_argument_is(side, "BEFORE") ? NULL : KV_ERROR_SYNTAX) ||
         !kv_value_find(call, key, TYPE_LIST, &list))
         return;
-    struct search search = search_in(&list, kv_call_next(call), false);
+    struct search search = search_in(call, &list, kv_call_next(call), false);
     uint64_t rank;
     if (!next_match(&search, &rank)) {
-        kv_call_count(call, list.spot.entry == NULL ? 0 : -1);
+        if (!search.is_refused)
+            kv_call_count(call, list.spot.entry == NULL ? 0 : -1);
         return;
     }
     kv_list_insert(&list, rank + after, kv_call_next(call));
@@ -63,6 +74,14 @@ static uint64_t count_matches(struct search search, uint64_t limit)
     return count;
 }
 
+/* Goes the whole way first, since the command could not be refused once it has removed an element. */
+static bool may_hold_search(struct search search, uint64_t limit)
+{
+    for (uint64_t rank; search.call != NULL && limit > 0 && next_match(&search, &rank);)
+        limit--;
+    return !search.is_refused;
+}
+
 void kv_lrem(struct kv_call *call)
 {
     struct span key = kv_call_next(call);
@@ -71,7 +90,10 @@ void kv_lrem(struct kv_call *call)
     if (!kv_call_between(call, kv_call_next(call), -INT64_MAX, INT64_MAX, NULL, &count) ||
         !kv_value_find(call, key, TYPE_LIST, &list))
         return;
-    struct search search = search_in(&list, kv_call_next(call), count < 0);
+    struct search search = search_in(call, &list, kv_call_next(call), count < 0);
+    if (!may_hold_search(search, limit_of(count)))
+        return;
+    search.call = NULL;
     uint64_t removed = 0;
     for (uint64_t rank; removed < limit_of(count) && next_match(&search, &rank); removed++) {
         if (removed == 0 && kv_meter_counts_rewrites(call->kv) &&
@@ -118,7 +140,7 @@ void kv_lpos(struct kv_call *call)
     struct kv_value list;
     if (!kv_value_look(call, key, TYPE_LIST, &list))
         return;
-    struct search search = search_in(&list, element, options.rank < 0);
+    struct search search = search_in(call, &list, element, options.rank < 0);
     search.steps_left = limit_of(options.length_max);
     uint64_t matches = 0, answered = 0;
     for (uint64_t rank; answered < limit_of(options.count) && next_match(&search, &rank);) {
@@ -127,6 +149,8 @@ void kv_lpos(struct kv_call *call)
         kv_call_count(call, (int64_t)rank);
         answered++;
     }
+    if (search.is_refused)
+        return;
     if (options.count >= 0)
         kv_call_array_insert(call, call->reply_begin, answered);
     else if (answered == 0)

@@ -249,6 +249,8 @@ void kv_queue_peek(struct kv_call *call)
     struct items_cursor cursor = kv_queue_walk_lane(&queue.items, options.lane, (uint64_t)options.numbers[OPTION_SKIP],
                                                     &count);
     count = count < (uint64_t)options.numbers[OPTION_LIMIT] ? count : (uint64_t)options.numbers[OPTION_LIMIT];
+    if (!kv_may_hold_places(call, &queue, count))
+        return;
     kv_work(call->kv, count);
     kv_call_array(call, count);
     for (; count > 0 && kv_answer_fits(call) && kv_queue_next(&queue.items, &cursor, &message); count--) {

@@ -151,6 +151,8 @@ void kv_spop(struct kv_call *call)
         (counted && !kv_call_between(call, kv_call_next(call), 0, INT64_MAX, KV_ERROR_POSITIVE, &count)) ||
         !kv_value_find(call, key, TYPE_SET, &set))
         return;
+    if (count > 1 && !kv_may_hold_places(call, &set, (uint64_t)count))
+        return;
     if (kv_meter_counts_rewrites(call->kv) && (uint64_t)count < kv_set_count(&set) &&
         !kv_meter_allows_scattered(call, set.spot.entry, (uint64_t)count))
         return;

@@ -5,6 +5,7 @@
 #include "service/kv/types/hash/kv_hash.h"
 #include "service/kv/limits/kv_meter.h"
 #include "service/kv/shard/kv_shard.h"
+#include "service/kv/store/items_extent.h"
 #include "service/kv/types/list/kv_list.h"
 #include "service/kv/types/set/kv_set.h"
 #include "service/kv/tx/tx.h"
@@ -57,6 +58,28 @@ static bool may_work(struct sort *sort, uint64_t steps, uint64_t bytes_parsed)
         sort->error = kv->meter.error;
     }
     return !sort->stopped;
+}
+
+/* Asks for what has been counted (kv_hold.h). */
+static bool may_hold(struct sort *sort)
+{
+    if (!sort->stopped && !kv_hold_allows(sort->call->kv, 0)) {
+        sort->stopped = true;
+        sort->error = sort->call->kv->meter.error;
+    }
+    return !sort->stopped;
+}
+
+static bool may_fetch(struct sort *sort, const struct spot *spot)
+{
+    struct kv *kv = sort->call->kv;
+    if (!kv_hold_counts(kv))
+        return true;
+    if (spot->entry->type == TYPE_STRING)
+        kv_hold_count_whole(kv, spot);
+    else
+        kv_hold_count_places(kv, spot, 1, 1);
+    return may_hold(sort);
 }
 
 /* ---- options and patterns ---- */
@@ -124,7 +147,7 @@ static struct span fetch(struct sort *sort, struct span pattern, struct span ele
     }
     struct spot spot = kv_call_find(sort->call, buffer_span(&sort->key));
     kv_call_looked(sort->call, &spot);
-    if (spot.entry == NULL || spot.entry->type != (in_hash ? TYPE_HASH : TYPE_STRING))
+    if (spot.entry == NULL || spot.entry->type != (in_hash ? TYPE_HASH : TYPE_STRING) || !may_fetch(sort, &spot))
         return (struct span){0};
     if (!in_hash)
         return entry_string(sort->call->kv, spot.entry);
@@ -170,6 +193,12 @@ static void load(struct sort *sort, const struct kv_value *value)
     sort->count = sort->unsorted ? window : total;
     sort->begin = offset - first;
     sort->end = sort->begin + window;
+    if (kv_hold_counts(value->kv) && value->encoding != ENCODING_INTEGERS) {
+        size_t lowest = backwards ? total - first - sort->count : first;
+        kv_hold_count_bytes(value->kv, &value->spot, items_bytes_from(&value->items, lowest, sort->count));
+        if (!may_hold(sort))
+            return;
+    }
     size_t size = 2 * sort->count * sizeof *sort->elements;
     sort->elements = kv_meter_allows(value->kv, value->kv->bytes, 0, size) ? heap_alloc(value->kv->heap, size) : NULL;
     if (sort->elements == NULL ||

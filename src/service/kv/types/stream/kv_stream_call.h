@@ -4,6 +4,7 @@
 #define LOCKSTEP_SERVICE_KV_STREAM_CALL_H
 
 #include "service/kv/types/stream/kv_stream.h"
+#include "service/kv/limits/kv_hold.h"
 #include "service/kv/wait/kv_wait.h"
 
 #define STREAM_ERROR_ID "ERR Invalid stream ID specified as stream command argument"
@@ -51,6 +52,24 @@ static inline struct stream_walk stream_walk_limited(struct stream_walk walk, in
     if (count > 0 && walk.count > (uint64_t)count)
         walk.count = (uint64_t)count;
     return walk;
+}
+
+/* The items of a walk that has not begun (kv_hold.h). False after an answered error. */
+static inline bool stream_may_hold(struct kv_call *call, const struct kv_value *stream, struct stream_walk walk)
+{
+    return kv_may_hold_range(call, stream, walk.cursor.rank - (walk.backwards ? walk.count : 0), walk.count);
+}
+
+/* The same for so many pending entries, each of which is in several places among all that is no entry. */
+static inline bool stream_may_hold_pending(struct kv_call *call, const struct kv_value *stream, uint64_t count)
+{
+    enum { PLACES = 3 };
+    if (!kv_hold_counts(call->kv) || count == 0)
+        return true;
+    uint64_t others = items_count(&stream->items) - kv_stream_length(&stream->items);
+    if (count < others && count * PLACES * HOLD_LEAF_BYTES < others * STREAM_PENDING_BYTES / PLACES)
+        return kv_may_hold_places(call, stream, count * PLACES);
+    return kv_may_hold_range(call, stream, 0, others);
 }
 
 static inline int64_t stream_ms_since(const struct kv_call *call, int64_t then_ms)
@@ -120,6 +139,9 @@ uint64_t kv_stream_trim_acked(struct kv_value *stream, struct stream_id last, ui
 void kv_stream_trim_referenced(struct kv_value *stream, uint64_t count);
 /* At how many scattered places of the row that would erase pending entries, at most. */
 uint64_t kv_stream_referenced_places(const struct items *row, uint64_t count);
+/* The entries that every group has read; and how many are pending in all groups together. */
+struct stream_walk kv_stream_read_by_all(const struct items *row);
+uint64_t kv_stream_pending_count(const struct items *row);
 
 /* --- idle pending entries (kv_stream_idle.c) --- */
 

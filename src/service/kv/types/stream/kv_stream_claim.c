@@ -293,10 +293,14 @@ static struct stream_id sweep(struct kv_call *call, struct claim *claim, struct 
 
 static bool sweep_may_rewrite(struct kv_call *call, const struct claim *claim, struct stream_id first, int64_t count)
 {
-    if (!kv_meter_counts_rewrites(call->kv))
+    if (!kv_meter_counts_rewrites(call->kv) && !kv_hold_counts(call->kv))
         return true;
     struct stream_walk pending = kv_stream_pending(&claim->stream.items, claim->group.number, 0, first, STREAM_ID_MAX);
-    return kv_meter_allows_rewrite(call, stream_rewritten_bytes(&claim->group, pending, count));
+    uint64_t looks = stream_walk_limited(pending, count * LOOKS_FOR_EACH).count; /* each finds its entry */
+    if (!stream_may_hold_pending(call, &claim->stream, looks) || !kv_may_hold_places(call, &claim->stream, looks))
+        return false;
+    return !kv_meter_counts_rewrites(call->kv) ||
+           kv_meter_allows_rewrite(call, stream_rewritten_bytes(&claim->group, pending, count));
 }
 
 void kv_xautoclaim(struct kv_call *call)

@@ -26,6 +26,20 @@ static struct stream_id read_by_all(const struct items *row)
     return least;
 }
 
+struct stream_walk kv_stream_read_by_all(const struct items *row)
+{
+    return kv_stream_entries(row, STREAM_ID_MIN, read_by_all(row));
+}
+
+uint64_t kv_stream_pending_count(const struct items *row)
+{
+    struct stream_walk groups = kv_stream_groups(row);
+    uint64_t count = 0;
+    for (struct stream_group group; kv_stream_next_group(&groups, &group);)
+        count += kv_stream_pending(row, group.number, 0, STREAM_ID_MIN, STREAM_ID_MAX).count;
+    return count;
+}
+
 /* Takes the ids of a range out of the pending entries of all groups. With `existing`, only those of the stream's
  * entries. */
 static void erase_references(struct kv_value *stream, struct stream_id first, struct stream_id last, bool existing)

@@ -86,15 +86,18 @@ static bool selection_read(struct kv_call *call, struct selection *out)
            kv_stream_last_read(call, last, &out->last);
 }
 
-static void answer_selection(struct kv_call *call, const struct items *row, uint64_t group,
+static void answer_selection(struct kv_call *call, const struct kv_value *stream, uint64_t group,
                              const struct selection *selection)
 {
+    const struct items *row = &stream->items;
     struct stream_consumer consumer = {0};
     struct stream_walk walk = {0};
     int64_t count = 0;
     if (!selection->of_one || kv_stream_consumer_find(row, group, selection->consumer, &consumer))
         walk = kv_stream_pending(row, group, consumer.number, selection->first, selection->last);
     for (struct stream_pending pending; count < selection->count && kv_stream_next_pending(&walk, &pending);) {
+        if (!kv_may_hold_bytes(call, stream, STREAM_PENDING_BYTES))
+            return;
         bool released = pending.consumer == 0;
         int64_t idle_ms = released ? -1 : stream_ms_since(call, pending.delivered_ms);
         if (!released && idle_ms < selection->idle_ms_min)
@@ -116,7 +119,7 @@ void kv_xpending(struct kv_call *call)
         !kv_stream_group_need(call, &stream, name, &group))
         return;
     if (selects)
-        answer_selection(call, &stream.items, group.number, &selection);
+        answer_selection(call, &stream, group.number, &selection);
     else
         answer_summary(call, &stream.items, group.number);
 }
@@ -303,6 +306,9 @@ void kv_xinfo_stream(struct kv_call *call)
     if (!stream_need(call, &stream) || (full && !full_read(call, &count)))
         return;
     struct stream_walk entries = kv_stream_entries(&stream.items, STREAM_ID_MIN, STREAM_ID_MAX);
+    if (full && !(stream_may_hold(call, &stream, stream_walk_limited(entries, count)) &&
+                  stream_may_hold_pending(call, &stream, count > 0 ? (uint64_t)count : UINT64_MAX)))
+        return;
     (void)reply_map(call->reply, (full ? 9u : 10u) + (has_producers(call, &stream.items) ? 6 : 0));
     answer_head(call, &stream);
     if (has_producers(call, &stream.items))

@@ -27,10 +27,11 @@ static void answer_range(struct kv_call *call, bool backwards)
     if (!kv_value_look(call, key, TYPE_STREAM, &stream))
         return;
     struct stream_walk entries = kv_stream_entries(&stream.items, first, last);
+    entries = stream_walk_limited(backwards ? stream_walk_reversed(entries) : entries, count);
     if (count <= 0 && stream.spot.entry != NULL)
         kv_call_null_array(call);
-    else
-        kv_stream_answer_entries(call, stream_walk_limited(backwards ? stream_walk_reversed(entries) : entries, count));
+    else if (stream_may_hold(call, &stream, entries))
+        kv_stream_answer_entries(call, entries);
 }
 
 void kv_xrange(struct kv_call *call)
@@ -51,7 +52,7 @@ struct reading {
     int64_t count, timeout_ms, idle_ms_min;
     struct span keys, ids; /* for argument_next; the ids end the command */
     uint32_t key_count;
-    uint64_t bytes; /* answered so far */
+    uint64_t bytes, bytes_max; /* answered so far; no more entries follow beyond the second */
 };
 
 /* What follows STREAMS. */
@@ -195,14 +196,22 @@ static bool shorten_in_full_group(struct kv_call *call, struct reading *reading,
 {
     struct kv *kv = call->kv;
     uint64_t margin = kv->memory.bound / 16;
+    bool fits_disk = kv->memory.disk == 0 || kv->bytes + growth <= kv->memory.disk;
     if (growth <= margin || (kv->level != 0 && kv->level < LEVEL_ROUTE_RESULTS) || kv_meter_has_room(kv, growth) ||
-        kv_bound_may_grow(kv, kv->bytes + growth, true))
+        (fits_disk && kv_bound_may_grow(kv, kv_bytes_in_memory(kv) + growth, true)))
         return false;
     int64_t count = (int64_t)(margin / stream_pending_bytes(true) / reading->key_count) + 1;
     if (reading->count > 0 && reading->count <= count)
         return false;
     reading->count = count;
     return true;
+}
+
+/* Their entries may lie anywhere. */
+static bool may_hold_pending(struct kv_call *call, const struct reading *reading, const struct source *source)
+{
+    uint64_t count = stream_walk_limited(pending_in_reach(reading, source), reading->count).count;
+    return stream_may_hold_pending(call, &source->stream, count) && kv_may_hold_places(call, &source->stream, count);
 }
 
 /* Finds all that can fail, the room for consumers and pending entries too. */
@@ -223,6 +232,8 @@ static bool sources_check(struct kv_call *call, struct reading *reading)
             growth +=
                 kv_stream_pending(&source.stream.items, source.group.number, 0, STREAM_ID_MIN, STREAM_ID_MAX).count *
                 STREAM_PENDING_BYTES;
+        if (kv_hold_counts(call->kv) && !may_hold_pending(call, &rest, &source))
+            return false;
         if (kv_meter_counts_rewrites(call->kv))
             rewritten += stream_rewritten_bytes(&source.group, pending_in_reach(&rest, &source), rest.count);
     }
@@ -246,7 +257,7 @@ static void prepare_claims(struct kv_call *call, struct reading rest)
 
 static bool wants_more(const struct reading *reading, uint64_t count)
 {
-    return reading->bytes < STREAM_ANSWER_BYTES_MAX && (reading->count <= 0 || count < (uint64_t)reading->count);
+    return reading->bytes < reading->bytes_max && (reading->count <= 0 || count < (uint64_t)reading->count);
 }
 
 static void answer_new(struct kv_call *call, struct reading *reading, struct stream_entry entry)
@@ -358,6 +369,8 @@ static bool answer_source(struct kv_call *call, struct reading *reading, struct 
     kv_call_bulk(call, source->stream.spot.key);
     size_t begin = kv_answer_position(call);
     uint64_t count = reading->grouped ? deliver(call, reading, source) : answer_plain(call, reading, source, 0);
+    if (kv_hold_counts(call->kv))
+        kv_hold_count_bytes(call->kv, &source->stream.spot, kv_answer_position(call) - begin);
     if (count == 0 && !source->again) {
         kv_answer_cut(call, before);
         return false;
@@ -463,7 +476,11 @@ static bool has_served_much(const struct kv *kv)
 
 static void read_streams(struct kv_call *call, bool grouped)
 {
-    struct reading reading = {.grouped = grouped};
+    /* A reader comes back for the rest, so in a large group it gets less instead of an error. */
+    uint64_t held_max = kv_hold_limit(call->kv) / 2;
+    struct reading reading = {.grouped = grouped, .bytes_max = STREAM_ANSWER_BYTES_MAX};
+    if (held_max != 0 && held_max < reading.bytes_max)
+        reading.bytes_max = held_max;
     while (reading.key_count == 0)
         if (!option_read(call, &reading))
             return;

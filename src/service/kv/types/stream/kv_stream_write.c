@@ -1,4 +1,5 @@
 /* Commands that add and remove entries: XADD, XTRIM, XDEL, XSETID. */
+#include "base/compare.h"
 #include "service/kv/route/kv_route.h"
 #include "service/kv/limits/kv_meter.h"
 #include "service/kv/types/stream/kv_stream_call.h"
@@ -145,9 +146,25 @@ static uint64_t excess_of(const struct kv_value *stream, const struct options *o
     return options->roughly ? within_limit(stream->kv, options->limit, excess) : excess;
 }
 
+/* Only a trim that looks at references reads what it removes. False after an answered error. */
+static bool may_hold_trim(struct kv_call *call, const struct kv_value *stream, const struct options *options)
+{
+    if (!kv_hold_counts(call->kv) || options->rule == TRIM_NONE ||
+        (options->policy != STREAM_ACKED && options->policy != STREAM_DELREF))
+        return true;
+    uint64_t excess = excess_of(stream, options, kv_stream_length(&stream->items));
+    uint64_t pending = excess > 0 ? kv_stream_pending_count(&stream->items) : 0;
+    struct stream_walk passed = kv_stream_read_by_all(&stream->items);
+    passed.count = options->policy == STREAM_ACKED ? smaller(passed.count, excess + pending) : 0;
+    return stream_may_hold(call, stream, passed) &&
+           stream_may_hold_pending(call, stream, options->policy == STREAM_ACKED ? pending : smaller(pending, excess));
+}
+
 /* Asks the meter before the stream is edited, and so before it gets `added` entries. False after an answered error. */
 static bool may_trim(struct kv_call *call, const struct kv_value *stream, const struct options *options, uint64_t added)
 {
+    if (!may_hold_trim(call, stream, options))
+        return false;
     if (options->rule == TRIM_NONE || options->policy != STREAM_DELREF || !kv_meter_counts_rewrites(call->kv))
         return true;
     uint64_t length = kv_stream_length(&stream->items) + (options->rule == TRIM_MAXLEN ? added : 0);

@@ -111,6 +111,13 @@ void kv_xgroup_createconsumer(struct kv_call *call)
     kv_value_done_quietly(&request.stream, NULL);
 }
 
+static bool may_hold_owned(struct kv_call *call, const struct kv_value *stream, uint64_t group, uint64_t consumer)
+{
+    return !kv_hold_counts(call->kv) ||
+           stream_may_hold_pending(
+               call, stream, kv_stream_pending(&stream->items, group, consumer, STREAM_ID_MIN, STREAM_ID_MAX).count);
+}
+
 void kv_xgroup_delconsumer(struct kv_call *call)
 {
     struct request request;
@@ -119,8 +126,11 @@ void kv_xgroup_delconsumer(struct kv_call *call)
     uint64_t pending = 0;
     if (!request_of_group(call, &request, &group))
         return;
-    if (kv_stream_consumer_find(&request.stream.items, group.number, request.word, &consumer))
+    if (kv_stream_consumer_find(&request.stream.items, group.number, request.word, &consumer)) {
+        if (!may_hold_owned(call, &request.stream, group.number, consumer.number))
+            return;
         pending = kv_stream_consumer_erase(kv_value_edit(&request.stream), group.number, &consumer);
+    }
     kv_value_done_quietly(&request.stream, "xgroup-delconsumer");
     kv_call_count(call, (int64_t)pending);
 }

@@ -261,7 +261,8 @@ bool kv_zset_erase(struct kv_call *call, struct kv_value *zset, uint64_t rank, u
         return true;
     }
     /* They lie together by rank, but each of their names is at a place of its own. */
-    if (!kv_meter_allows_scattered(call, zset->spot.entry, 1 + count))
+    if (!kv_may_hold_range(call, zset, rank, count) || !kv_may_hold_places(call, zset, count - 1) ||
+        !kv_meter_allows_scattered(call, zset->spot.entry, 1 + count))
         return false;
     struct items *items = kv_value_edit(zset);
     for (uint64_t at = rank; is_indexed(zset) && at < rank + count; at++) {
@@ -297,12 +298,15 @@ void kv_zset_answer(struct kv_call *call, struct kv_scored scored, enum kv_zset_
         (void)reply_double(call->reply, scored.score);
 }
 
-void kv_zset_answer_slice(struct kv_call *call, const struct kv_value *zset, struct kv_zset_slice slice,
+bool kv_zset_answer_slice(struct kv_call *call, const struct kv_value *zset, struct kv_zset_slice slice,
                           enum kv_zset_shape shape)
 {
+    if (zset->spot.entry != NULL && !kv_may_hold_range(call, zset, slice.rank, slice.count))
+        return false;
     kv_call_array(call, slice.count * (shape == ZSET_FLAT ? 2 : 1));
     struct items_cursor cursor = items_from(&zset->items, slice.rank + (slice.reverse ? slice.count : 0));
     struct kv_scored scored;
     while (slice.count-- > 0 && (slice.reverse ? kv_zset_previous : kv_zset_next)(zset, &cursor, &scored))
         kv_zset_answer(call, scored, shape);
+    return true;
 }

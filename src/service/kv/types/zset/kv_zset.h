@@ -84,7 +84,8 @@ struct kv_zset_slice {
 
 void kv_zset_answer(struct kv_call *call, struct kv_scored scored, enum kv_zset_shape shape);
 /* As an array. */
-void kv_zset_answer_slice(struct kv_call *call, const struct kv_value *zset, struct kv_zset_slice slice,
+/* False after an answered error. */
+bool kv_zset_answer_slice(struct kv_call *call, const struct kv_value *zset, struct kv_zset_slice slice,
                           enum kv_zset_shape shape);
 
 #endif

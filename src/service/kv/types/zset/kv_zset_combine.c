@@ -230,8 +230,8 @@ static void combine(struct kv_call *call, enum operation operation, enum purpose
     if (purpose == TO_COUNT && call->kv->meter.end == METER_GOES_ON)
         kv_call_count(call, all.found);
     else if (whole)
-        kv_zset_answer_slice(call, &all.result, (struct kv_zset_slice){.count = kv_zset_count(&all.result)},
-                             kv_zset_shape(call, all.with_scores));
+        (void)kv_zset_answer_slice(call, &all.result, (struct kv_zset_slice){.count = kv_zset_count(&all.result)},
+                                   kv_zset_shape(call, all.with_scores));
     kv_value_free(&all.result);
 }
 

@@ -26,8 +26,8 @@ static void pop(struct kv_call *call, bool highest)
         !kv_value_find(call, key, TYPE_ZSET, &zset))
         return;
     struct kv_zset_slice end = end_of(&zset, count, highest);
-    kv_zset_answer_slice(call, &zset, end, counted ? kv_zset_shape(call, true) : ZSET_FLAT);
-    take(call, &zset, end);
+    if (kv_zset_answer_slice(call, &zset, end, counted ? kv_zset_shape(call, true) : ZSET_FLAT))
+        take(call, &zset, end);
 }
 
 /* From the first key that exists; false, and nothing is answered, when none does. ZSET_FLAT is for one member. */
@@ -44,8 +44,8 @@ static bool pop_first(struct kv_call *call, struct kv_multipop from, enum kv_zse
         kv_call_bulk(call, key);
         if (shape == ZSET_FLAT)
             kv_zset_answer(call, kv_zset_at(&zset, end.rank), shape);
-        else
-            kv_zset_answer_slice(call, &zset, end, shape);
+        else if (!kv_zset_answer_slice(call, &zset, end, shape))
+            return true;
         take(call, &zset, end);
         return true;
     }

@@ -1,6 +1,7 @@
 /* Commands on ranges of a sorted set. Each turns its two bounds into ranks first, so that neither counting nor an
  * offset walks any members. */
 #include "service/kv/types/zset/kv_zset.h"
+#include "service/kv/limits/kv_hold.h"
 
 enum measure { BY_RANK, BY_SCORE, BY_LEX };
 
@@ -136,7 +137,7 @@ static void answer_range(struct kv_call *call, enum measure by, bool reverse)
     struct range range = {.by = by, .reverse = reverse};
     struct kv_value zset;
     if (read_query(call, &range, &zset))
-        kv_zset_answer_slice(call, &zset, slice_of(&zset, &range), kv_zset_shape(call, range.with_scores));
+        (void)kv_zset_answer_slice(call, &zset, slice_of(&zset, &range), kv_zset_shape(call, range.with_scores));
 }
 
 static void count_range(struct kv_call *call, enum measure by)
@@ -169,6 +170,8 @@ void kv_zrangestore(struct kv_call *call)
     if (!read_query(call, &range, &zset))
         return;
     struct kv_zset_slice slice = slice_of(&zset, &range);
+    if (!kv_may_hold_range(call, &zset, slice.rank, slice.count))
+        return;
     struct items_cursor cursor = items_from(&zset.items, slice.rank);
     for (struct kv_scored scored; slice.count-- > 0 && kv_zset_next(&zset, &cursor, &scored);) {
         if (!kv_zset_gather(call, &result, scored)) {
