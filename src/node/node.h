@@ -245,6 +245,9 @@ struct node_options {
         void *context;
         uint32_t value_bytes_min;
         uint64_t heap_bytes;
+        /* The node's data may outgrow `memory_bytes`, and all its files may take so much. `value_bytes_min` must then
+         * be at most MEMORY_COOLABLE_BYTES_MIN. 0: the memory bounds the data. */
+        uint64_t disk_bytes;
     } cache;
     uint32_t wal_writes_inflight_max;
     int64_t doubt_ns;           /* see event_start */

@@ -11,12 +11,15 @@ struct node;
 
 /* For node_memory, in place of a maxmemory: keys are evicted before the memory is full, where their policy allows. */
 #define NODE_EVICTS_WHEN_FULL UINT64_MAX
+/* The same for a policy that spares some keys. It is no cache, so its data may go to disk, and fill that first. */
+#define NODE_EVICTS_SOME_WHEN_FULL (UINT64_MAX - 1)
 
 struct node_maxmemory {
-    uint64_t wanted;    /* as node_memory was last told; 0: no limit, or NODE_EVICTS_WHEN_FULL */
-    uint64_t held;      /* what is in force: lower if the node has too little memory for that; 0: no limit */
-    uint64_t uncounted; /* of node_data_bytes: the data of the groups `names` and `mqtt`. The rest is keys */
-    uint64_t keys_max;  /* what the memory for data leaves to keys now, whatever maxmemory says; 0: no limit */
+    uint64_t wanted;      /* as node_memory was last told; 0: no limit, or one of the two above */
+    uint64_t held;        /* what is in force: lower if the node has too little memory for that; 0: no limit */
+    uint64_t uncounted;   /* of node_data_bytes: the data of the groups `names` and `mqtt`. The rest is keys */
+    uint64_t keys_max;    /* what the memory for data leaves to keys now, whatever maxmemory says; 0: no limit */
+    uint64_t logical_max; /* the same with what the disk takes of values like the present ones */
 };
 struct node_maxmemory node_maxmemory(const struct node *node);
 /* From now on the node's grants name this limit of a service's data (contract/memory.h), and not that of its groups'
@@ -27,7 +30,9 @@ void node_limit_services(struct node *node, uint64_t bytes);
 struct node_shares {
     uint64_t group_bytes; /* what its members allow together */
     uint64_t own_bytes;   /* what this node allows */
-    bool refuses;         /* writes have been refused for lack of memory, and no room has been made since */
+    uint64_t disk_bytes;  /* 0, or the limit of the logical bytes; the two above then limit `resident_bytes` */
+    uint64_t resident_bytes, coolable_bytes;
+    bool refuses; /* writes have been refused for lack of room, and no room has been made since */
     /* The rest is for the groups `names` and `mqtt` (memory/node_services.c). */
     bool is_service;
     uint64_t reserve_bytes;

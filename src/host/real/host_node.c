@@ -448,14 +448,20 @@ static void halt(void *context, const char *why)
 }
 #endif
 
-/* In builds for tests, LOCKSTEP_PLANTED_CACHE gives the bytes that a service may use before values go cold. */
+/* In builds for tests, LOCKSTEP_PLANTED_CACHE gives the bytes that a service may use before values go cold.
+ * LOCKSTEP_PLANTED_DISK gives the bytes of disk with which the data may outgrow the memory. */
 static void plant_cache([[maybe_unused]] struct real_host *host)
 {
 #ifdef LOCKSTEP_ADVERSARY
     const char *bytes = getenv("LOCKSTEP_PLANTED_CACHE");
-    if (bytes != NULL)
-        host->node_options.cache =
-            (struct node_cache){.halt = halt, .context = host, .heap_bytes = strtoull(bytes, NULL, 10)};
+    const char *disk = getenv("LOCKSTEP_PLANTED_DISK");
+    if (bytes != NULL || disk != NULL)
+        host->node_options.cache = (struct node_cache){.halt = halt,
+                                                       .context = host,
+                                                       .value_bytes_min = bytes != NULL ? 0 : MEMORY_COOLABLE_BYTES_MIN,
+                                                       .heap_bytes = bytes != NULL ? strtoull(bytes, NULL, 10)
+                                                                                   : UINT64_MAX,
+                                                       .disk_bytes = disk != NULL ? strtoull(disk, NULL, 10) : 0};
 #endif
 }
 

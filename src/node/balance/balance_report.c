@@ -69,13 +69,13 @@ static struct node_figures own_figures(const struct node *node)
 {
     const struct node_options *options = node->options;
     const struct node_maxmemory limit = node_maxmemory(node);
-    uint64_t for_keys = limit.held != 0 ? limit.held : limit.keys_max;
+    uint64_t for_keys = limit.held != 0 ? limit.held : limit.logical_max;
     struct node_surplus surplus = node_surplus(node);
     struct node_figures own = {.node = options->id,
                                .machine = options->machine,
                                .capacity_bytes = for_keys != 0 ? for_keys + limit.uncounted : 0,
                                .used_bytes = node_data_bytes(node) - surplus.duplicate_bytes,
-                               .split_capacity_bytes = surplus.budget_bytes};
+                               .split_capacity_bytes = surplus.budget_bytes + (limit.logical_max - limit.keys_max)};
     for (uint32_t i = 0; i < node->suspended_count; i++)
         own.used_bytes += node->suspended[i].bytes;
     const char *zone = options->zone != NULL ? options->zone : "";

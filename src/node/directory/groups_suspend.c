@@ -10,6 +10,7 @@
 #include "base/array.h"
 #include "base/panic.h"
 #include "base/time.h"
+#include "node/kernel/node_resident.h"
 #include "node/memory/suspend.h"
 #include "node/succession/succession.h"
 
@@ -26,7 +27,7 @@ static void put_aside(struct member *member, struct node_suspended suspended)
 
 static uint64_t bytes_of(const struct member *member)
 {
-    return member->started ? member->service->bytes_used(member->service_self) : heap_used(member->service_heap);
+    return member->started ? member_resident_bytes(member) : member_loaded_bytes(member);
 }
 
 static void suspend_member(struct member *member)

@@ -15,6 +15,8 @@
  * a large node that comes long before the log's limit. So from five eighths of that memory on, the log gets no more
  * than the slowest pace, until the checkpoint has freed some.
  *
+ * The same pace holds while values wait in memory to go cold, and take too much of it (memory/node_cache.c).
+ *
  * PBFT's members would take one that holds its votes for a faulty one, so it is their clients that are held. The node
  * hands in no more writes while its last ones are in held records (node_hand_in.c), and keeps a gateway's answers as
  * long (gateway/node_client.c). Writes that faster nodes let in must be stored nevertheless. So the other groups do not
@@ -29,6 +31,7 @@
 
 #include "base/compare.h"
 #include "base/time.h"
+#include "node/kernel/node_resident.h"
 #include "node/node_rules.h"
 
 enum {
@@ -75,7 +78,7 @@ bool member_versions_exceed(const struct member *member, uint64_t eighths)
 {
     if (!member->checkpointing.service_open || member->memory == NULL || member->memory->heap_max == 0)
         return false;
-    uint64_t data = member->service->bytes_used(member->service_self);
+    uint64_t data = member_kept_bytes(member);
     uint64_t allowed = beyond(member->memory->heap_max, data) / 8 * eighths;
     uint64_t noticed = smaller(4 << 20, member->node->options->memory_bytes / 64);
     return beyond(heap_used(member->service_heap), data) > larger(allowed, noticed);
@@ -130,9 +133,21 @@ static uint64_t log_excess(struct node *node)
     return excess;
 }
 
+static uint64_t cooling_excess(struct node *node)
+{
+    if (!node_may_outgrow(node) || node->wal == NULL)
+        return 0;
+    if (!node->cooling.is_behind) {
+        node->cooling.kept_up_ns = node->now_ns;
+        node->cooling.log_bytes = wal_counters(node->wal)->bytes;
+    }
+    return beyond(wal_counters(node->wal)->bytes,
+                  node->cooling.log_bytes + bytes_since(node, node->cooling.kept_up_ns));
+}
+
 void node_measure_excess(struct node *node)
 {
-    node->log_excess_bytes = log_excess(node);
+    node->log_excess_bytes = larger(log_excess(node), cooling_excess(node));
     if (node->log_proven_bytes > node->log_excess_bytes)
         node->log_proven_bytes = node->log_excess_bytes;
 }

@@ -18,6 +18,7 @@
 #include "base/hash.h"
 #include "base/time.h"
 #include "node/kernel/node_parts.h"
+#include "node/kernel/node_resident.h"
 #include "node/node_links.h"
 
 enum {
@@ -78,6 +79,7 @@ static void stop_resting(struct member *member)
 {
     member->node->resting_count--;
     member->node->resting_bytes -= member->rest.bytes;
+    member->node->resting_resident_bytes -= member->rest.resident_bytes;
 }
 
 void node_awake_remove(struct member *member)
@@ -176,7 +178,9 @@ static void begin(struct member *member)
     member->idle.set = 0; /* node_wake_parts would not find it */
     member->rest.bytes = member->service->bytes_used(member->service_self);
     member->rest.heard = nodes_heard(node);
+    member->rest.resident_bytes = member_resident_bytes(member);
     node->resting_bytes += member->rest.bytes;
+    node->resting_resident_bytes += member->rest.resident_bytes;
     if (node->resting_count++ == 0)
         node->patrol_ns = node->now_ns + PATROL_MS * NS_PER_MS;
 }

@@ -284,12 +284,13 @@ struct guest_summary {
 /* Of an idle group (node_rest.c). WAKES: it has not heard yet what became of its peers meanwhile. */
 struct rest {
     enum { REST_AWAKE, REST_RESTS, REST_WAKES } state;
-    struct member *next; /* that is awake */
-    bool calm;           /* it is, but nothing is to be done for it before an event, */
-    int64_t due_ns;      /* or this time */
-    bool untidy;         /* service.tidy has more to do */
-    uint64_t bytes;      /* of its data, while it is calm or rests */
-    uint64_t heard;      /* which nodes were, when it was last seen that it can rest */
+    struct member *next;     /* that is awake */
+    bool calm;               /* it is, but nothing is to be done for it before an event, */
+    int64_t due_ns;          /* or this time */
+    bool untidy;             /* service.tidy has more to do */
+    uint64_t bytes;          /* of its data, while it is calm or rests */
+    uint64_t resident_bytes; /* of those, while it rests (node_resident.h) */
+    uint64_t heard;          /* which nodes were, when it was last seen that it can rest */
     /* Of who orders. */
     uint64_t seen;   /* a sum that changes with any activity, */
     bool has_beaten; /* and whether a timer has fired since */
@@ -524,7 +525,12 @@ struct node {
     uint64_t urged_turn;                          /* which is this one */
     uint64_t log_excess_bytes; /* so much at the end of the log waits for a checkpoint (node_pressure.c) */
     uint64_t log_proven_bytes; /* of those, the segments that records of PBFT began */
-    struct backlog {           /* as it was when it was last measured (node_backlog.c) */
+    struct {                   /* of values (memory/node_cache.c) */
+        bool is_behind;        /* the writes, */
+        int64_t kept_up_ns;    /* since then, */
+        uint64_t log_bytes;    /* when the log had taken so much */
+    } cooling;
+    struct backlog { /* as it was when it was last measured (node_backlog.c) */
         uint64_t bytes, held_bytes, log_bytes;
         uint64_t admits_bytes; /* of large updates that may be under way in all groups; 0: it sets no limit */
         int64_t looked_ns;
@@ -562,7 +568,7 @@ struct node {
     const struct serving *for_gateways, *for_guests;
     struct member *awake, **awake_end; /* those that do not rest, the first one first */
     uint32_t resting_count, patrolled;
-    uint64_t resting_bytes;
+    uint64_t resting_bytes, resting_resident_bytes;
     uint8_t memory;        /* enum node_memory, as node_memory has last found it */
     bool memory_is_scarce; /* checkpoints should hurry, since old versions of the data take memory */
     int64_t patrol_ns;

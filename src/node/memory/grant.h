@@ -31,6 +31,7 @@ void member_note_filling(struct member *learner);
 bool member_lowering_is_pending(const struct member *member);
 
 /* node_heaps.c */
+void member_count_heap(struct member *member);
 void member_watch_heap(struct member *member);
 
 /* A region of limited address space also holds scratch memory and the heap's own waste. */

@@ -89,6 +89,6 @@ uint64_t node_heaps_allowed(const struct node *node)
     uint64_t allowed = share + margin / 8 * 3 - smaller(beyond(share, margin) / 16, margin / 8);
     allowed = larger(allowed, node_data_budget(node) + (grants_of(node)->surplus_bytes > 0 ? margin / 8 : 0));
     if (grants_of(node)->heap_bytes > node_data_share(node) && follows_keys(node))
-        allowed = larger(allowed, smaller(node_data_bytes(node), node_budget_max(node)) + margin / 8);
+        allowed = larger(allowed, smaller(node_resident_bytes(node), node_budget_max(node)) + margin / 8);
     return allowed;
 }

@@ -93,7 +93,7 @@ static bool has_precedence(const struct member *member, const struct member *riv
     const struct node *node = member->node;
     return member->spec->group < rival->spec->group && is_wanting(member) && !memory->want_answered &&
            available(member) < memory->wanted_bytes && member_borrowed_bytes(member) == 0 &&
-           memory->wanted_bytes + beyond(node_data_bytes(node), data_of(member)) <= node_data_budget(node);
+           memory->wanted_bytes + beyond(node_resident_bytes(node), data_of(member)) <= node_data_budget(node);
 }
 
 /* Is it a learner that is to become a member? `default` is left out, since its learners yield without that. */

@@ -3,6 +3,7 @@
 #define LOCKSTEP_NODE_MEMORY_MEMORY_INTERNAL_H
 
 #include "base/compare.h"
+#include "node/kernel/node_resident.h"
 #include "node/memory_margin.h"
 #include "node/node_members.h"
 #include "node/part.h"
@@ -42,11 +43,24 @@ struct member_grant {
     bool saves_own_alone, surplus_saved; /* its running checkpoint has no duplicates; and its last one */
     int64_t surplus_ask_ns;              /* when the checkpoint that ends its surplus is asked for again; 0: never */
     int64_t gave_until_ns;               /* until then it counts as giving keys away by transfers */
+    /* Its logical bytes when the node's plan was made; and both figures when it was last stepped (node_cache.c). */
+    uint64_t planned_bytes, seen_bytes, seen_resident_bytes;
 };
 
 enum { SERVICE_NAMES, SERVICE_BROKER, NODE_SERVICES };
 
+/* What the cache and the grants of disk go by (node_cache.c). */
+struct cache_plan {
+    uint64_t share, disk_budget, logical_bytes; /* of the node when it was made */
+    uint32_t member_count;
+    uint64_t drift_bytes; /* by which the data has changed since */
+    uint64_t target;      /* for all heaps together; 0: no value is to go cold */
+    bool is_crowded;      /* as in a grant */
+};
+
 struct node_grants {
+    struct cache_plan plan;
+    bool is_cache;       /* it evicts any key when its memory is full */
     uint64_t maxmemory;  /* as the front said last */
     bool limits_keys;    /* by that, or by NODE_EVICTS_WHEN_FULL */
     uint64_t heap_bytes; /* in the heaps of all services */
@@ -71,9 +85,20 @@ struct member_memory {
     struct upkeep upkeep;
 };
 
+/* Grants of memory go by this figure. maxmemory and the disk go by the next one. */
 static inline uint64_t data_of(const struct member *member)
 {
+    return member_resident_bytes(member);
+}
+
+static inline uint64_t logical_of(const struct member *member)
+{
     return member->service->bytes_used(member->service_self);
+}
+
+static inline bool holds_keys(const struct member *member)
+{
+    return member->service->evicts != NULL;
 }
 
 static inline struct node_grants *grants_of(const struct node *node)
@@ -112,7 +137,7 @@ static inline bool node_is_too_small(const struct node *node, uint64_t more_byte
     uint64_t memory = node->options->memory_bytes;
     uint64_t heaps = beyond(grants_of(node)->heap_bytes + more_bytes, freed_bytes);
     return heaps > memory / 2 && /* this spares the sum of the data */
-           is_too_much(node, heaps, beyond(node_data_bytes(node) + more_bytes, freed_bytes));
+           is_too_much(node, heaps, beyond(node_resident_bytes(node) + more_bytes, freed_bytes));
 }
 
 /* What all heaps together may hold, with a margin to where the node stops. */
@@ -150,11 +175,27 @@ uint64_t node_services_bytes(const struct node *node);
 uint64_t node_keys_bytes_max(const struct node *node);
 uint64_t node_services_bytes_max(const struct node *node);
 
+/* node_disk.c */
+/* The most logical bytes of all groups together; 0: the node grants no disk. */
+uint64_t node_disk_budget(const struct node *node);
+uint64_t member_disk_grant(const struct member *member);
+bool member_disk_is_outdated(const struct member *member);
+/* The logical bytes at which the keys fill so many eighths of their memory or of their disk. */
+uint64_t node_keys_logical_max(const struct node *node, uint64_t eighths);
+
+/* node_cache.c. The first two come before and after the turn of the member's grant. */
+void member_plan_cache(struct member *member);
+void member_keep_up_cooling(struct member *member);
+/* Have the values that wait to go cold filled the memory? */
+bool node_cannot_cool(const struct node *node);
+/* What the heaps hold of values that could go cold. */
+uint64_t node_shrinkable_bytes(const struct node *node);
+
 /* node_room.c */
 void member_note_refusal(struct member *member);
 
 /* node_surplus.c */
-uint64_t member_duplicate_bytes(const struct member *member);
+uint64_t member_duplicate_bytes(const struct member *member); /* logical ones */
 /* The share, and what is lent beside it. */
 uint64_t node_data_budget(const struct node *node);
 /* The same for a new grant to that group: without what is lent for keys that it has dropped. */

@@ -3,6 +3,8 @@
  *     grant_budget.c  tells how much there is to divide
  *     grant_lower.c   takes back what a group does not use
  *     node_heaps.c    watches what the heaps really hold
+ *     node_disk.c     grants the disk, where the data may outgrow the memory
+ *     node_cache.c    tells how much of such data each member keeps in memory
  *     node_services.c keeps reserves for the name service, the broker and the keys
  *     node_room.c     tells how much room a group has left
  *     node_cap.c      limits a group in which this node is outvoted
@@ -58,7 +60,9 @@ static void after_bundle(struct member *member, const struct effect_deliver *del
 static void stepped(struct member *member)
 {
     struct node *node = member->node;
+    member_plan_cache(member);
     member_grant_turn(member);
+    member_keep_up_cooling(member);
     node->memory_is_scarce = grants_of(node)->maxmemory != 0 ||
                              grants_of(node)->heap_bytes > node_data_share(node) / 8 * 7;
 }

@@ -21,13 +21,6 @@ bool member_is_capped(const struct member *member, uint64_t share)
     return member->memory->own.share != 0 && member->memory->own.share + share / CAPPED_PARTS < share;
 }
 
-/* The other services size what they keep by the share. Under a cap the broker would drop messages that it acknowledges,
- * and the names would lose history, neither of which comes back with the memory. */
-static bool holds_keys(const struct member *member)
-{
-    return member->service->evicts != NULL;
-}
-
 /* A cap leaves so much to spare, and falls by no less. A group can thus pass its room by two steps, and the node is
  * full four of the greatest beyond that room. So as the room runs out, all groups come to share one such step. */
 static uint64_t step_of(const struct node *node, uint64_t free_bytes)
@@ -36,6 +29,8 @@ static uint64_t step_of(const struct node *node, uint64_t free_bytes)
     return smaller(larger(free_bytes / 4, most / node->member_count), most);
 }
 
+/* The other services size what they keep by the share. Under a cap the broker would drop messages that it acknowledges,
+ * and the names would lose history, neither of which comes back with the memory. */
 uint64_t member_capped_share(const struct member *member, uint64_t share)
 {
     if (!holds_keys(member))
@@ -48,7 +43,7 @@ uint64_t member_capped_share(const struct member *member, uint64_t share)
     bool is_capped = member_is_capped(member, share);
     if (!is_capped && larger(memory->bound, wanted) <= room)
         return share;
-    uint64_t others = beyond(node_data_bytes(node), data);
+    uint64_t others = beyond(node_resident_bytes(node), data);
     room = larger(room, beyond(node_budget_max(node), others));
     /* A node within its share may only have yet to hear that another group has freed what is wanted. */
     uint64_t feared = larger(memory->bound, others > node_data_share(node) ? wanted : 0);

@@ -70,13 +70,15 @@ static void propose_answering(struct member *member, uint64_t bytes, uint64_t wa
     struct node *node = member->node;
     struct member_grant *state = grant_of(member);
     uint32_t group = member->spec->group;
-    uint64_t share = member_capped_share(member, share_of(member));
+    uint64_t share = member_capped_share(member, share_of(member)), disk = member_disk_grant(member);
     const struct memory_grant grant = {.bytes = smaller(bytes, share),
                                        .share = share,
                                        .scratch = scratch_of(node),
                                        .answers = wanted_index,
                                        .data_max = data_max_of(member),
-                                       .command_max = member->spec->tuning.command_bytes_max};
+                                       .command_max = member->spec->tuning.command_bytes_max,
+                                       .disk = disk,
+                                       .is_crowded = disk != 0 && grants_of(node)->plan.is_crowded};
     state->proposed = grant;
     state->next_ns = state->again_ns = node->now_ns + AGAIN_MS * NS_PER_MS;
     if (!node_request_room(node, group, false))
@@ -233,7 +235,7 @@ static bool is_outdated(const struct member *member, uint64_t share)
     return memory->own.share > share + slack || memory->own.share + slack < share ||
            memory->own.scratch != scratch_of(member->node) || memory->instance != member->spec->instance ||
            memory->own.data_max != data_max_of(member) ||
-           memory->own.command_max != member->spec->tuning.command_bytes_max;
+           memory->own.command_max != member->spec->tuning.command_bytes_max || member_disk_is_outdated(member);
 }
 
 /* Also after a restart, if that came before the first entry. Nothing bounds a group that has no grant. */

@@ -4,13 +4,19 @@
 
 #include "node/memory/memory_rules.h"
 
+void member_count_heap(struct member *member)
+{
+    struct member_grant *state = grant_of(member);
+    uint64_t used = heap_used(member->service_heap);
+    grants_of(member->node)->heap_bytes += used - state->heap_bytes;
+    state->heap_bytes = used;
+}
+
 void member_watch_heap(struct member *member)
 {
     struct node *node = member->node;
-    struct member_grant *state = grant_of(member);
-    uint64_t used = heap_used(member->service_heap);
-    grants_of(node)->heap_bytes += used - state->heap_bytes;
-    state->heap_bytes = used;
+    member_count_heap(member);
+    uint64_t used = grant_of(member)->heap_bytes;
     uint64_t room = beyond(node_heaps_allowed(node), grants_of(node)->heap_bytes) / larger(node->checkpoints_open, 1);
     member->memory->heap_max = smaller(used + room, heap_size(member->service_heap) / 8 * 7);
     if (node_is_too_small(node, 0, 0) && !rule_is_off(member->spec, SAFEGUARD_MEMORY_SHARED))
@@ -23,7 +29,7 @@ static bool keeps_deleted(const struct member *member)
     const struct checkpointing *state = &member->checkpointing;
     uint64_t much = larger(node_margin(member->node) / 8, 4 * MIB);
     return member->memory != NULL && state->service_open && !member->memory->checkpoint_given_up &&
-           smaller(state->data_bytes, heap_used(member->service_heap)) > data_of(member) + much;
+           smaller(state->data_bytes, heap_used(member->service_heap)) > member_kept_bytes(member) + much;
 }
 
 /* As the service does when it needs the memory itself. */
@@ -33,7 +39,7 @@ static void give_up_checkpoint(struct member *member)
     service->checkpoint_end(member->service_self);
     member->memory->checkpoint_given_up = true;
     uint64_t slack = smaller(MIB, member->node->options->memory_bytes / 64);
-    while (heap_used(member->service_heap) > data_of(member) + slack && service->tidy != NULL &&
+    while (heap_used(member->service_heap) > member_kept_bytes(member) + slack && service->tidy != NULL &&
            service->tidy(member->service_self))
         continue;
 }
@@ -47,7 +53,7 @@ static void make_room_for_twin(const struct member *twin)
     if (parent == NULL || !parent->checkpointing.service_open || parent->memory->checkpoint_given_up)
         return;
     uint64_t to_come = beyond(data_of(parent), data_of(twin)), much = node_margin(node) / 8;
-    if (to_come > 0 && heap_used(parent->service_heap) > data_of(parent) + much &&
+    if (to_come > 0 && heap_used(parent->service_heap) > member_kept_bytes(parent) + much &&
         node_load(node).heap_bytes + to_come > node_heaps_max(node))
         give_up_checkpoint(parent);
 }

@@ -21,12 +21,12 @@ static uint64_t second_copies_of(const struct member *member)
 {
     uint64_t bytes = member_duplicate_bytes(member);
     FOR_PARTS_WITH(moving_bytes, bytes += part->moving_bytes(member));
-    return smaller(bytes, data_of(member));
+    return smaller(bytes, logical_of(member));
 }
 
 static uint64_t own_data_of(const struct member *member)
 {
-    return data_of(member) - second_copies_of(member);
+    return logical_of(member) - second_copies_of(member);
 }
 
 static struct member *largest_that_evicts(const struct node *node)
@@ -41,19 +41,22 @@ static struct member *largest_that_evicts(const struct node *node)
 /* A cache is to evict before its writes meet the bound. */
 struct node_maxmemory node_maxmemory(const struct node *node)
 {
-    uint64_t wanted = grants_of(node)->maxmemory, keys_max = node_keys_bytes_max(node), most = keys_max / 8 * 7;
+    uint64_t wanted = grants_of(node)->maxmemory, keys_max = node_keys_bytes_max(node);
+    uint64_t most = node_keys_logical_max(node, 7), logical_max = larger(node_keys_logical_max(node, 8), keys_max);
     bool is_lower = wanted > most + 8 || (wanted == 0 && grants_of(node)->limits_keys);
     return (struct node_maxmemory){.wanted = wanted,
                                    .held = is_lower ? most : wanted,
                                    .uncounted = node_services_bytes(node),
-                                   .keys_max = node->options->memory_bytes != 0 ? keys_max : 0};
+                                   .keys_max = node->options->memory_bytes != 0 ? keys_max : 0,
+                                   .logical_max = node->options->memory_bytes != 0 ? logical_max : 0};
 }
 
 static enum node_memory own_memory(struct node *node, uint64_t bytes_max)
 {
-    bool cramped = false;
+    bool cramped = node_cannot_cool(node);
     struct node_grants *grants = grants_of(node);
-    grants->maxmemory = bytes_max != NODE_EVICTS_WHEN_FULL ? bytes_max : 0;
+    grants->maxmemory = bytes_max < NODE_EVICTS_SOME_WHEN_FULL ? bytes_max : 0;
+    grants->is_cache = bytes_max == NODE_EVICTS_WHEN_FULL;
     grants->limits_keys = grants->maxmemory != 0 || (bytes_max != 0 && node->options->memory_bytes != 0);
     const struct node_maxmemory limit = grants->limits_keys ? node_maxmemory(node) : (struct node_maxmemory){0};
     bytes_max = limit.held;
@@ -61,7 +64,7 @@ static enum node_memory own_memory(struct node *node, uint64_t bytes_max)
     for (struct member *member = node->awake; member != NULL; member = member->rest.next) {
         upkeep_of(member)->evicting = false;
         cramped |= !member->rest.calm && member_is_cramped(member);
-        bytes += member->rest.calm || bytes_max == 0 ? member->rest.bytes : data_of(member);
+        bytes += member->rest.calm || bytes_max == 0 ? member->rest.bytes : logical_of(member);
     }
     bytes = beyond(bytes, limit.uncounted);
     bool is_over = bytes_max != 0 && bytes > bytes_max;

@@ -11,13 +11,14 @@ enum { REFUSAL_LASTS_S = 60, MADE_PARTS = 64 /* of what the group may have: so m
 
 static uint64_t keys_of(const struct node *node)
 {
-    return beyond(node_data_bytes(node), node_services_bytes(node));
+    return beyond(node_resident_bytes(node), node_services_bytes(node));
 }
 
 static uint64_t room_of(const struct member *member)
 {
-    return smaller(beyond(member->memory->share, data_of(member)),
-                   beyond(node_keys_bytes_max(member->node), keys_of(member->node)));
+    uint64_t room = smaller(beyond(member->memory->share, data_of(member)),
+                            beyond(node_keys_bytes_max(member->node), keys_of(member->node)));
+    return member->memory->disk != 0 ? smaller(room, beyond(member->memory->disk, logical_of(member))) : room;
 }
 
 static bool reply_begins(const struct member *member, const char *text)
@@ -31,7 +32,9 @@ void member_note_refusal(struct member *member)
     if (member->memory == NULL || !reply_begins(member, "-OOM ") ||
         !(reply_begins(member, "-OOM command not allowed: ") || reply_begins(member, "-OOM the nodes ")))
         return;
-    if (data_of(member) < member->memory->share / 2 && keys_of(member->node) < node_keys_bytes_max(member->node) / 2)
+    bool fills_disk = member->memory->disk != 0 && logical_of(member) >= member->memory->disk / 2;
+    if (!fills_disk && data_of(member) < member->memory->share / 2 &&
+        keys_of(member->node) < node_keys_bytes_max(member->node) / 2)
         return;
     grant_of(member)->refuses_until_ns = member->node->now_ns + REFUSAL_LASTS_S * NS_PER_S;
     grant_of(member)->refused_room = room_of(member);
@@ -51,6 +54,9 @@ struct node_shares node_shares(const struct node *node, uint32_t group)
         return (struct node_shares){0};
     struct node_shares shares = {.group_bytes = member->memory->share,
                                  .own_bytes = member->memory->own.share,
+                                 .disk_bytes = member->memory->disk,
+                                 .resident_bytes = data_of(member),
+                                 .coolable_bytes = logical_of(member) - data_of(member),
                                  .is_service = member_is_service(member)};
     if (!shares.is_service) {
         shares.refuses = refuses(member);
@@ -67,5 +73,5 @@ struct node_shares node_shares(const struct node *node, uint32_t group)
 bool node_is_overfull(const struct node *node)
 {
     uint64_t share = node_data_share(node);
-    return grants_of(node)->heap_bytes > share && beyond(node_data_bytes(node), share) > node_margin(node) / 8;
+    return grants_of(node)->heap_bytes > share && beyond(node_resident_bytes(node), share) > node_margin(node) / 8;
 }

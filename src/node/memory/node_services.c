@@ -104,6 +104,6 @@ uint64_t node_services_bytes_max(const struct node *node)
     if (key_groups == 0 || one_reserve(node) == 0)
         return UINT64_MAX;
     const struct node_maxmemory limit = node_maxmemory(node);
-    uint64_t keys = smaller(beyond(node_data_bytes(node), limit.uncounted), limit.held);
+    uint64_t keys = smaller(beyond(node_resident_bytes(node), limit.uncounted), limit.held);
     return beyond(node_data_share(node), larger(keys + keys / 7, node_keys_reserve(node)));
 }

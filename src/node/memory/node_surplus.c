@@ -20,13 +20,23 @@ uint64_t member_duplicate_bytes(const struct member *member)
 {
     uint64_t bytes = 0;
     FOR_PARTS_WITH(duplicate_bytes, bytes += part->duplicate_bytes(member));
-    return bytes > 0 ? smaller(bytes, data_of(member)) : 0;
+    return bytes > 0 ? smaller(bytes, logical_of(member)) : 0;
+}
+
+/* The duplicates are taken to be like the rest of the member's data. */
+static uint64_t resident_duplicates(const struct member *member)
+{
+    enum { WHOLE = 1 << 16 };
+    uint64_t bytes = member_duplicate_bytes(member);
+    if (bytes == 0 || data_of(member) == logical_of(member))
+        return bytes;
+    return data_of(member) * (bytes * WHOLE / logical_of(member)) / WHOLE;
 }
 
 static uint64_t surplus_of(const struct member *member)
 {
     const struct member_grant *state = grant_of(member);
-    return member_duplicate_bytes(member) + (state->has_surplus ? beyond(state->peak_bytes, data_of(member)) : 0);
+    return resident_duplicates(member) + (state->has_surplus ? beyond(state->peak_bytes, data_of(member)) : 0);
 }
 
 /* Up to half of the margin, which leaves the clients theirs. */
@@ -50,7 +60,7 @@ uint64_t node_data_budget(const struct node *node)
 uint64_t member_data_budget(const struct member *member)
 {
     uint64_t surplus = grant_of(member)->surplus_bytes;
-    uint64_t dropped = surplus != 0 ? beyond(surplus, member_duplicate_bytes(member)) : 0;
+    uint64_t dropped = surplus != 0 ? beyond(surplus, resident_duplicates(member)) : 0;
     return budget_with(member->node, grants_of(member->node)->surplus_bytes - dropped);
 }
 

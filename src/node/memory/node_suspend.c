@@ -95,7 +95,7 @@ struct member *node_member_to_suspend(struct node *node)
     return chosen;
 }
 
-/* The node's own sums are not kept during a start. A large value counts as data only when all of it has been loaded. */
+/* The node's own sums are not kept during a start. */
 bool member_must_stop_loading(const struct member *member)
 {
     const struct node *node = member->node;
@@ -106,14 +106,15 @@ bool member_must_stop_loading(const struct member *member)
     if (member->spec->is_shard &&
         directory_find_number(&node->directory, member->spec->group)->shard.standing != SHARD_LISTED)
         return false;
-    uint64_t data = beyond(node_data_bytes(node), data_of(member)) + heap_used(member->service_heap);
+    uint64_t data = beyond(node_resident_bytes(node), data_of(member)) + member_loaded_bytes(member);
     return is_too_much(node, node_load(node).heap_bytes, data);
 }
 
 bool node_has_room_for(const struct node *node, uint64_t bytes)
 {
     uint64_t data_max = larger(node_data_share(node), memory_for_copies(node->options->memory_bytes));
-    return node_data_bytes(node) + bytes <= data_max && node_load(node).heap_bytes + bytes <= node_heaps_max(node);
+    return node_resident_bytes(node) + bytes <= data_max &&
+           node_load(node).heap_bytes - node_shrinkable_bytes(node) + bytes <= node_heaps_max(node);
 }
 
 /* A restart would otherwise pass through the deleted data again, and suspend the same members. */

@@ -37,7 +37,7 @@ static const struct member *member_splitting_parent(const struct member *member)
 /* Beyond what the node can lend, all that the heaps hold counts, since that is what a node stops for. */
 static bool fits(const struct node *node, uint64_t more_bytes)
 {
-    return node_data_bytes(node) + more_bytes <= node_budget_max(node) ||
+    return node_resident_bytes(node) + more_bytes <= node_budget_max(node) ||
            node_load(node).heap_bytes + more_bytes <= node_heaps_max(node);
 }
 
@@ -77,7 +77,7 @@ bool node_twin_has_room(const struct node *node, uint32_t heir)
 {
     const struct member *twin = node_member_of(node, heir);
     uint64_t memory = node->options->memory_bytes, bytes = memory != 0 ? bytes_to_come(twin) : 0;
-    if (is_premature(twin) && node_data_bytes(node) + bytes > node_data_share(node))
+    if (is_premature(twin) && node_resident_bytes(node) + bytes > node_data_share(node))
         return false;
     if (memory == 0 || (has_begun(twin) && bytes < node_margin(node) / SMALL_STEP_PARTS))
         return true;
