@@ -10,6 +10,7 @@
 #include "base/crc32c.h"
 #include "node/backup/marker_internal.h"
 #include "node/memory_margin.h"
+#include "node/node_maxmemory.h"
 
 enum { ROW_SIZE = 25, REPEAT_MS = 1000, BELIEVED_MS = 2500, CURRENT_MS = 5000 };
 
@@ -213,7 +214,10 @@ void node_site_report(struct node *node, bool promises)
         whole = append_row(&rows, node->members[i]);
         tell_feeders(node, node->members[i]);
     }
-    const struct site_report report = {promises, memory_for_copies(node->options->memory_bytes), buffer_span(&rows)};
+    const struct node_maxmemory limit = node_maxmemory(node);
+    uint64_t on_disk = (limit.logical_max - limit.keys_max) / 4 * 5; /* with a margin, as for the memory */
+    const struct site_report report = {promises, memory_for_copies(node->options->memory_bytes) + on_disk,
+                                       buffer_span(&rows)};
     if (whole) {
         take_report(node, node->options->id, &report);
         send_report(node, &report);
