@@ -12,6 +12,7 @@
 #include "node/node_leadership.h"
 #include "node/node_links.h"
 #include "node/node_loading.h"
+#include "node/node_cache.h"
 #include "node/node_maxmemory.h"
 #include "node/node_copy.h"
 #include "node/node_notices.h"
@@ -387,6 +388,11 @@ struct node_maxmemory node_maxmemory(const struct node *node)
 {
     (void)node;
     return (struct node_maxmemory){0};
+}
+
+struct node_cache_figures node_cache_figures(const struct node *)
+{
+    return (struct node_cache_figures){0};
 }
 
 struct node_shares node_shares(const struct node *node, uint32_t group)

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "front/resp/cluster/cluster.h"
+#include "front/resp/config/config_cache.h"
 #include "front/resp/config/config_state.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/rights/front_password.h"
@@ -146,7 +147,7 @@ static bool pairs_check(const struct front_call *call)
     for (uint32_t i = 2; i < call->words.count; i += 2)
         if (!pair_set(call, i, false))
             return false;
-    return true;
+    return config_spares_large_data(call);
 }
 
 /* `save` is kept by the front's own family, which checks its value. */

@@ -17,7 +17,7 @@ void front_look_at_memory(struct front *front)
 {
     uint64_t limit = front->options.memory_bytes_max;
     if (limit == 0 && cluster_settings_make_a_cache(front))
-        limit = NODE_EVICTS_WHEN_FULL;
+        limit = cluster_settings_evict_any_key(front) ? NODE_EVICTS_WHEN_FULL : NODE_EVICTS_SOME_WHEN_FULL;
     enum node_memory memory = node_memory(front->node, limit);
     if (memory == MEMORY_EVICTS && !cluster_settings_allow_eviction(front))
         memory = node_memory(front->node, node_data_bytes(front->node) / 8 * 9 + 1024);

@@ -71,6 +71,8 @@ int64_t cluster_settings_next_ns(const struct front *front);
 bool cluster_settings_allow_eviction(const struct front *front);
 /* Are keys to be evicted when the memory is full, if there is no maxmemory? (service/kv/limits/kv_eviction_mark.h) */
 bool cluster_settings_make_a_cache(const struct front *front);
+/* The same for a policy that spares no key. Such data never goes to disk. */
+bool cluster_settings_evict_any_key(const struct front *front);
 /* May the users that this node's options name become those of a cluster that has none? */
 bool cluster_settings_allow_users(struct front *front);
 /* A CONFIG SET is about to send these values to the groups. */

@@ -145,6 +145,7 @@ void settings_groups_look(struct front *front)
     if (!settings->confirmed || settings->tells || !read_here(front, 0, &now, &is_marked))
         return;
     settings->is_cache = is_marked && now.values[KV_POLICY] != POLICY_NOEVICTION;
+    settings->evicts_any_key = settings->is_cache && now.values[KV_POLICY] < POLICY_VOLATILE_LRU;
     for (uint32_t i = 0; i < KV_SETTING_COUNT; i++) {
         if (!settings->known.chosen[i] || !now.chosen[i] || settings->known.values[i] == now.values[i])
             continue;
@@ -177,6 +178,11 @@ void cluster_settings_were_set(struct front *front)
 bool cluster_settings_make_a_cache(const struct front *front)
 {
     return settings_of(front)->cluster_settings != NULL && settings_of(front)->cluster_settings->is_cache;
+}
+
+bool cluster_settings_evict_any_key(const struct front *front)
+{
+    return cluster_settings_make_a_cache(front) && settings_of(front)->cluster_settings->evicts_any_key;
 }
 
 /* ---- the other groups ---- */

@@ -57,8 +57,9 @@ struct cluster_settings {
     int64_t etcd_history, usual_etcd_history;
 
     /* settings_groups.c */
-    struct shared_settings known;    /* of `default`, as the log was last told */
-    bool is_cache;                   /* its policy evicts, also without maxmemory */
+    struct shared_settings known; /* of `default`, as the log was last told */
+    bool is_cache;                /* its policy evicts, also without maxmemory */
+    bool evicts_any_key;
     struct shared_settings expected; /* that this node has sent */
     bool expected_of_options[KV_SETTING_COUNT];
     struct shared_settings told; /* the options that are on their way */
