@@ -90,7 +90,7 @@ struct figure_table {
     as_text service; as_id source, last_leader, highest_id, hidden_by; as_list member_ids, planned_ids, leaving_ids;
     as_count term, instance, k, asked_k, members, commit, applied, last, lag, checkpoint_index, items;
     as_count stored_position, first_position, pending_updates, pending_reads;
-    as_ms lag_ms, time_ahead_ms; as_bytes bytes_max, own_bytes_max;
+    as_ms lag_ms, time_ahead_ms; as_bytes bytes_max, own_bytes_max, resident_bytes, disk_bytes_max;
     as_truth member, voter, follower, doubts, ordered, rests, leased, refuses_writes;
     as_truth checkpoint_failed, checkpointing, adopting;
     as_list progress; as_count stored;
@@ -157,6 +157,7 @@ struct figure_table {
         as_count connected_clients, maxclients, blocked_clients, instantaneous_ops_per_sec; as_flag loading;
         as_bytes used_memory, used_memory_peak, used_memory_overhead, used_memory_startup, used_memory_dataset;
         as_bytes used_memory_rss, used_memory_lua, total_system_memory, maxmemory; as_text maxmemory_policy;
+        as_bytes dataset_resident, dataset_in_memory, dataset_disk_max; as_total cold_reads, cold_reads_awaited;
         as_total total_connections_received, total_commands_processed, rejected_connections, protocol_errors;
         as_total client_output_buffer_limit_disconnections, http_requests_refused;
         as_total_bytes total_net_input_bytes, total_net_output_bytes;

@@ -17,6 +17,7 @@
 #include "front/resp/sentinel/sentinel.h"
 #include "front/resp/tx/tx.h"
 #include "node/node_loading.h"
+#include "node/node_cache.h"
 #include "node/node_maxmemory.h"
 #include "node/node_members.h"
 
@@ -114,6 +115,19 @@ static double ratio(uint64_t part, uint64_t whole)
     return whole == 0 ? 0 : (double)part / (double)whole;
 }
 
+/* Only of a node whose data may outgrow its memory. */
+static void print_cache(const struct front *front, struct buffer *out)
+{
+    const struct node_cache_figures cache = node_cache_figures(front->node);
+    if (cache.disk_bytes_max == 0)
+        return;
+    figure_put_line(out, .info.dataset_resident, cache.resident_bytes);
+    figure_put_line(out, .info.dataset_in_memory, cache.heap_bytes);
+    figure_put_line(out, .info.dataset_disk_max, cache.disk_bytes_max);
+    figure_put_line(out, .info.cold_reads, node_counters(front->node)->cold_reads);
+    figure_put_line(out, .info.cold_reads_awaited, node_counters(front->node)->cold_reads_awaited);
+}
+
 /* Used is the data of all groups and what clients take; the processes's own memory holds the log's buffers and the
  * program, too. */
 static void section_memory(struct front *front, struct buffer *out)
@@ -129,6 +143,7 @@ static void section_memory(struct front *front, struct buffer *out)
     figure_put_line(out, .info.used_memory_startup, info_of(front)->memory_at_start);
     figure_put_line(out, .info.used_memory_dataset, data);
     front_print(out, "used_memory_dataset_perc:%.2f%%\r\n", loaded < data ? 100.0 : 100 * ratio(data, loaded));
+    print_cache(front, out);
     struct front_process process = process_of(front);
     if (process.resident_bytes > 0) {
         print_bytes(out, FIGURE(.info.used_memory_rss), process.resident_bytes);

@@ -23,6 +23,7 @@
 #include "node/node_copy.h"
 #include "node/node_leadership.h"
 #include "node/node_links.h"
+#include "node/node_cache.h"
 #include "node/node_maxmemory.h"
 #include "node/node_members.h"
 #include "node/node_suspended.h"
@@ -131,13 +132,24 @@ static void service_json(const struct node_shares *shares, struct buffer *out)
             }
 }
 
+/* In the bytes that the group reports, for that share of the memory. */
+static uint64_t logical_max(const struct node_shares *shares, uint64_t share)
+{
+    uint64_t resident = shares->resident_bytes, logical = resident + shares->coolable_bytes;
+    return shares->disk_bytes != 0 ? logical_capacity(share, shares->disk_bytes, logical, resident) : share;
+}
+
 static void shares_json(const struct front *front, uint32_t group, struct buffer *out)
 {
     struct node_shares shares = node_shares(front->node, group);
     if (shares.group_bytes == 0)
         return;
-    figure_put(out, .bytes_max, shares.group_bytes);
-    figure_put(out, .own_bytes_max, shares.own_bytes);
+    figure_put(out, .bytes_max, logical_max(&shares, shares.group_bytes));
+    figure_put(out, .own_bytes_max, logical_max(&shares, shares.own_bytes));
+    if (shares.disk_bytes != 0) {
+        figure_put(out, .resident_bytes, shares.resident_bytes);
+        figure_put(out, .disk_bytes_max, shares.disk_bytes);
+    }
     if (shares.refuses)
         figure_put(out, .refuses_writes, true);
     if (shares.is_service)
@@ -340,7 +352,7 @@ static void refusals_json(const struct front *front, struct buffer *out)
     const struct node_maxmemory limit = node_maxmemory(front->node);
     figure_put(out, .effective_maxmemory, limit.held);
     figure_put(out, .service_bytes, limit.uncounted);
-    figure_put(out, .key_bytes_max, limit.keys_max);
+    figure_put(out, .key_bytes_max, limit.logical_max);
     if (front->reserve.told_until_ns > front->now_ns)
         figure_put(out, .full_client_memory_bytes, front->reserve.limit);
 }

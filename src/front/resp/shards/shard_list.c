@@ -150,6 +150,8 @@ static uint32_t unfinished(const struct front *front, const struct placement_clu
 static void put_room(const struct front *front, const struct placement_cluster *cluster, struct buffer *out)
 {
     uint64_t share = node_shares(front->node, 0).group_bytes, most = share + share / TRANSFER_LOAN_PARTS;
+    const struct node_maxmemory limit = node_maxmemory(front->node);
+    most += limit.logical_max - limit.keys_max; /* what is on disk, if the fullest node is like this one */
     uint64_t used = node_directory(front->node)->sharded ? 0 : node_data_bytes(front->node);
     for (const struct placement_node *at = cluster->nodes; at < cluster->nodes + cluster->node_count; at++)
         used = !at->is_replica && at->used_bytes > used ? at->used_bytes : used;
