@@ -46,7 +46,8 @@
     FEATURE(snapshots) \
     FEATURE(founders) \
     FEATURE(oversized) \
-    FEATURE(cold)
+    FEATURE(cold) \
+    FEATURE(outgrown)
 /* clang-format on */
 
 #endif
