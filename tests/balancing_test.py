@@ -227,7 +227,7 @@ def refusal(operator, *words):
     return text
 
 
-@story(lambda number: ["--memory-limit", "128mb"])
+@story(lambda number: ["--memory-limit", "128mb", "--disk-limit", "1mb"])
 def growth(operator):
     """The memory of three nodes is nearly full, and three more come."""
     written = fill(operator, 57, 999000)

@@ -4,9 +4,9 @@ damaged file. LOCKSTEP_PLANTED_CACHE leaves the node no memory for them."""
 import glob
 import hashlib
 import os
+import pathlib
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
 
 from gateway_cluster import Process
 from support.ports import free_ports
@@ -52,6 +52,14 @@ def check_all(port):
         list(pool.map(lambda first: check(port, range(first, COUNT, READERS)), range(READERS)))
 
 
+def write_files(contents):
+    for name, content in contents.items():
+        with open(name, "r+b") as file:
+            file.write(content)
+            file.flush()
+            os.fsync(file.fileno())
+
+
 def exercise(server, port, data):
     until("the node takes writes", lambda: Client(port)("SET up 1") == "OK", despite=(OSError,))
     client = Client(port)
@@ -62,16 +70,18 @@ def exercise(server, port, data):
 
     server.kill()
     server.start()
-    for name in await_cold(port, data):
-        with open(name, "r+b") as file:
-            file.write(bytes(os.path.getsize(name)))
-            file.flush()
-            os.fsync(file.fileno())
-    with suppress(OSError):
-        check(port, range(COUNT))
-    assert server.process.wait(30) == 1
-    assert server.said("Nothing is lost: start the node again")
+    await_cold(port, data)
+    check_all(port)
 
+    saved = {name: pathlib.Path(name).read_bytes() for name in await_cold(port, data)}
+    write_files({name: bytes(len(content)) for name, content in saved.items()})
+    client = Client(port)
+    refusal = client("GET string:7")
+    assert "damaged" in str(refusal) and "string:7" in str(refusal), refusal
+    assert client("SET string:7 " + value(7), "GET string:7") == ["OK", value(7)]
+
+    server.kill()
+    write_files(saved)
     server.start()
     await_cold(port, data)
     check_all(port)

@@ -108,7 +108,7 @@ def others_get_between_endless_scripts(port):
 
 def main():
     protocol = sys.argv[sys.argv.index("--protocol") + 1]
-    OPTIONS.extend(["--memory-limit", str(LIMIT), "--threads", "2"])
+    OPTIONS.extend(["--memory-limit", str(LIMIT), "--disk-limit", "1mb", "--threads", "2"])
     with tempfile.TemporaryDirectory(prefix="lockstep-greedy-") as root:
         cluster = Cluster(root, protocol)
         try:

@@ -12,7 +12,7 @@ from support.waiting import make_nodes_patient, until
 
 make_nodes_patient()
 with tempfile.TemporaryDirectory() as folder:
-    cluster = Cluster(folder, "raft", "--memory-limit", "128mb")
+    cluster = Cluster(folder, "raft", "--memory-limit", "128mb", "--disk-limit", "1mb")
     operator = Operator(cluster, lambda _: [])
     with cluster:
         client = Client(cluster.nodes[0].port, timeout_s=60)

@@ -99,7 +99,7 @@ def full_memory_passes(folder):
     """The node has 32 MiB for data."""
     def put(key):
         return client("Put", key=key, value=bytes(1 << 20))["header"]["revision"]
-    with served(folder, "--memory-limit", "64mb") as (client, port):
+    with served(folder, "--memory-limit", "64mb", "--disk-limit", "1mb") as (client, port):
         watch = client.stream("Watch", create={"key": b"small"})
         assert watch.hear()["created"]
         last = [put(b"same") for _ in range(40)][-1]

@@ -133,6 +133,7 @@ VERDICTS = {
     "maxmemory": Verdict("256mb", safe=["1gb", "128mb"]),
     "memory-shared-by": Verdict("2", safe="3"),
     "memory-limit": Verdict("1gb", safe="256mb"),
+    "disk-limit": Verdict("100gb", safe="1mb"),
     "maxmemory-policy": Verdict("noeviction", safe="volatile-lru"),
     "max-connections": Verdict("100", safe="10"),
     "threads": Verdict("2", safe="3"),

@@ -1,7 +1,6 @@
 #!/usr/bin/python3
 # test: long unsanitized
-"""A real node holds more data than it has memory, in two groups that share its disk, until that is full.
-LOCKSTEP_PLANTED_DISK gives it the disk."""
+"""A real node holds more data than it has memory, in two groups that share its disk, until that is full."""
 import glob
 import os
 import tempfile
@@ -72,11 +71,11 @@ def peak_bytes(server):
 
 
 def main():
-    os.environ["LOCKSTEP_PLANTED_DISK"] = str(3 * BUDGET + LOG + 3 * MEMORY // 2)
     with tempfile.TemporaryDirectory(prefix="lockstep-outgrown-") as root:
         port, data = free_ports(1), os.path.join(root, "data")
         server = Process(os.path.join(root, "log"), "server", "--listen", f"127.0.0.1:{port}", "--data", data,
-                         "--memory-limit", str(MEMORY), "--log-size", str(LOG)).start()
+                         "--memory-limit", str(MEMORY), "--log-size", str(LOG),
+                         "--disk-limit", str(3 * BUDGET + LOG + 3 * MEMORY // 2)).start()
         try:
             until("the node takes writes", lambda: Client(port)("SET up 1") == "OK", despite=(OSError,))
             client = Client(port)

@@ -588,6 +588,26 @@ uint64_t real_disk_total(const struct real_disk *disk)
     return fstatvfs(disk->home.directory, &stat) == 0 ? (uint64_t)stat.f_blocks * stat.f_frsize : 0;
 }
 
+struct held {
+    int directory;
+    uint64_t bytes;
+};
+
+static void add_file(void *context, const char *name)
+{
+    struct held *held = context;
+    struct stat stat;
+    if (fstatat(held->directory, name, &stat, AT_SYMLINK_NOFOLLOW) == 0)
+        held->bytes += (uint64_t)stat.st_blocks * S_BLKSIZE;
+}
+
+uint64_t real_disk_held(struct real_disk *disk)
+{
+    struct held held = {.directory = disk->home.directory};
+    (void)door_list(&disk->door, add_file, &held); /* too low a figure is safe */
+    return held.bytes;
+}
+
 struct real_disk_space real_disk_space(const struct real_disk *disk)
 {
     struct statfs stat;

@@ -57,6 +57,8 @@ int64_t real_disk_awaited_ns(const struct real_disk *disk);
 const char *real_disk_caution(const struct real_disk *disk);
 /* Bytes of the whole file system; 0 if it does not say. */
 uint64_t real_disk_total(const struct real_disk *disk);
+/* Bytes that the files of the directory take. It looks at each. */
+uint64_t real_disk_held(struct real_disk *disk);
 struct real_disk_space {
     uint64_t free_bytes;
     bool in_memory; /* nothing on it survives a boot */

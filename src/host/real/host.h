@@ -110,6 +110,7 @@ struct host_options {
     uint64_t request_bytes_max; /* client-query-buffer-limit of the configuration; 0: there is none */
     uint64_t memory_limit;      /* of the whole process; 0: what the system allows it */
     uint32_t memory_sharers;    /* without memory_limit, so many processes divide what the system allows; 0 as 1 */
+    uint64_t disk_limit;        /* that the node counts on for data beyond its memory; 0: all that it can get */
     uint64_t memory_bytes_max; /* of data, by the service's own accounting; 0: no limit */
     const char *memory_policy; /* maxmemory-policy; NULL: as the cluster has it */
     uint64_t disk_inline_bytes_max;

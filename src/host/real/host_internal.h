@@ -137,6 +137,7 @@ struct real_host {
     struct host_mirror *mirror; /* NULL: there is one directory */
     struct real_disk *disk;     /* of the directory that is `home` */
     const char *home;           /* where the host keeps its own files: --data, or --mirror while that is away */
+    uint64_t measured_room;     /* of the disk, when host_cache.c last measured the node's files */
     char first_directory[HOST_PATH_SIZE]; /* the working directory at the start; empty: not known */
     void (*moved)(void *context);
     void *moved_context;

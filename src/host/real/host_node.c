@@ -20,6 +20,7 @@
 #include "contract/level.h"
 #include "host/real/clock.h"
 #include "host/real/founding/founding.h"
+#include "host/real/host_cache.h"
 #include "host/real/host_internal.h"
 #include "host/real/host_memory.h"
 #include "host/real/thread.h"
@@ -438,33 +439,6 @@ void host_node_options(struct node_options *out, struct group_spec *first, uint6
     out->wall_ns = clock_wall_ns();
 }
 
-#ifdef LOCKSTEP_ADVERSARY
-static void halt(void *context, const char *why)
-{
-    struct real_host *host = context;
-    crash_file_note(&host->crashes);
-    host_fail(host, why);
-    _exit(EXIT_FAILURE);
-}
-#endif
-
-/* In builds for tests, LOCKSTEP_PLANTED_CACHE gives the bytes that a service may use before values go cold.
- * LOCKSTEP_PLANTED_DISK gives the bytes of disk with which the data may outgrow the memory. */
-static void plant_cache([[maybe_unused]] struct real_host *host)
-{
-#ifdef LOCKSTEP_ADVERSARY
-    const char *bytes = getenv("LOCKSTEP_PLANTED_CACHE");
-    const char *disk = getenv("LOCKSTEP_PLANTED_DISK");
-    if (bytes != NULL || disk != NULL)
-        host->node_options.cache = (struct node_cache){.halt = halt,
-                                                       .context = host,
-                                                       .value_bytes_min = bytes != NULL ? 0 : MEMORY_COOLABLE_BYTES_MIN,
-                                                       .heap_bytes = bytes != NULL ? strtoull(bytes, NULL, 10)
-                                                                                   : UINT64_MAX,
-                                                       .disk_bytes = disk != NULL ? strtoull(disk, NULL, 10) : 0};
-#endif
-}
-
 static void fill_node_options(struct real_host *host, uint64_t identity)
 {
     const struct host_options *options = &host->options;
@@ -509,7 +483,7 @@ static void fill_node_options(struct real_host *host, uint64_t identity)
     node->wal_segment_bytes = segment_bytes(host, node->log_bytes, node->memory_bytes);
     host->spec.tuning.checkpoint_log_bytes = node->log_bytes / 4;
     node->increment_data_bytes_min = 4 << 20; /* a whole checkpoint of less takes some milliseconds */
-    plant_cache(host);
+    host_cache_begin(host);
     node->scrub_interval_ns = options->gateway ? 0 : options->scrub_interval_ns;
     node->scrub_rate_bytes = options->scrub_rate_bytes;
     node->request_timeout_ns = options->request_timeout_ns;

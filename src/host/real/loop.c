@@ -18,6 +18,7 @@
 #include "host/real/clients.h"
 #include "host/real/clock.h"
 #include "host/real/durable.h"
+#include "host/real/host_cache.h"
 #include "host/real/host_internal.h"
 #include "host/real/host_memory.h"
 #include "host/real/mirror/host_mirror.h"
@@ -246,6 +247,7 @@ static void on_second(uv_timer_t *timer)
     if (!host_has_mirror(&host->options)) /* a mirror watches its sides itself */
         node_scrub_find_missing(host->node);
     host_follow_memory_limit(host);
+    host_cache_follow_disk(host);
     node_trim(host->node);
     heap_trim_unused(host->node_heap, KEPT_BYTES);
     heap_trim_unused(host->front_heap, KEPT_BYTES);

@@ -6,6 +6,7 @@
 #include "node/cold/cold_internal.h"
 #include "node/cold/cold_rules.h"
 #include "node/kernel/node_parts.h"
+#include "node/node_cache.h"
 #include "node/node_cold.h"
 #include "storage/value_keep.h"
 
@@ -133,13 +134,18 @@ static void open_door(struct member *member)
 }
 
 /* Before the service's `tidy`. */
+static void limit_cache(struct member *member, uint64_t planned_bytes)
+{
+    cold_of(member->node)->home.start = start_of(member->node);
+    member->memory->cache.heap_bytes =
+        smaller(member->node->options->cache.heap_bytes, planned_bytes != 0 ? planned_bytes : UINT64_MAX);
+    member->memory->cache.value_bytes_min = member->node->options->cache.value_bytes_min;
+}
+
 static void set_cache(struct member *member)
 {
-    if (member->values == nullptr)
-        return;
-    cold_of(member->node)->home.start = start_of(member->node);
-    member->memory->cache.heap_bytes = member->node->options->cache.heap_bytes;
-    member->memory->cache.value_bytes_min = member->node->options->cache.value_bytes_min;
+    if (member->values != nullptr)
+        limit_cache(member, member->memory->cache_max);
 }
 
 static bool exceeds_cache(const struct member *member, uint64_t slack_bytes)
@@ -148,12 +154,12 @@ static bool exceeds_cache(const struct member *member, uint64_t slack_bytes)
 }
 
 /* Loading and replay make values faster than turns could write them, so they wait for the disk. */
-static void spill(struct member *member, uint32_t fruitless_max)
+static bool spill(struct member *member, uint32_t fruitless_max)
 {
     const struct service_cache *cache = &member->memory->cache;
     struct value_home *home = &cold_of(member->node)->home;
     if (!exceeds_cache(member, larger(cache->heap_bytes / SLACK_PARTS, SLACK_BYTES_MIN)))
-        return;
+        return false;
     home->waits = true;
     for (uint32_t fruitless = 0; fruitless < fruitless_max && exceeds_cache(member, 0);) {
         size_t before = heap_used(member->service_heap);
@@ -162,13 +168,27 @@ static void spill(struct member *member, uint32_t fruitless_max)
         fruitless += heap_used(member->service_heap) >= before;
     }
     home->waits = false;
+    return true;
 }
 
+/* No turn has planned for what the member has just taken in. */
+static bool spill_anew(struct member *member)
+{
+    if (member->values == nullptr)
+        return false;
+    limit_cache(member, member_cache_max(member));
+    return spill(member, UINT32_MAX);
+}
+
+/* At a start, those that were loaded before give up what now falls to this one. */
 static void member_spill(struct member *member)
 {
-    set_cache(member);
-    if (member->values != nullptr)
-        spill(member, UINT32_MAX);
+    struct node *node = member->node;
+    if (!spill_anew(member) || member->started)
+        return;
+    for (uint32_t i = 0; i < node->member_count; i++)
+        if (node->members[i] != member && !node->members[i]->started)
+            spill_anew(node->members[i]);
 }
 
 static void after_bundle(struct member *member, const struct effect_deliver *)

@@ -31,6 +31,7 @@
 
 #include "base/compare.h"
 #include "base/time.h"
+#include "node/kernel/node_annex.h"
 #include "node/kernel/node_resident.h"
 #include "node/node_rules.h"
 
@@ -54,7 +55,7 @@ static uint64_t steps_done(const struct checkpointing *state)
 uint64_t member_log_growth(const struct member *member)
 {
     uint64_t size = member->node->options->log_bytes;
-    return size > 0 ? larger(size / 8 * 3, member->service->bytes_used(member->service_self) / 2) : 0;
+    return size > 0 ? larger(size / 8 * 3, member_checkpoint_bytes(member) / 2) : 0;
 }
 
 /* What the slowest pace has allowed since then. */
@@ -107,7 +108,7 @@ uint64_t member_log_excess(const struct member *member)
     /* Older records that are kept for a reader have limits of their own (succession/trail.c). */
     uint64_t length = wal_bytes_from(node->wal, member->spec->group, member->checkpoint_head.keep_from);
     uint64_t grown = wal_bytes_from(node->wal, member->spec->group, state->began_position);
-    uint64_t unearned = larger(start, member->service->bytes_used(member->service_self)) + half;
+    uint64_t unearned = larger(start, member_checkpoint_bytes(member)) + half;
     uint64_t excess = bytes_beyond(length, unearned + earned);
     uint64_t most = bytes_beyond(grown, segment + earned); /* the segment in which it began was there before */
     uint64_t for_memory = state->is_cramped ? beyond(grown, state->cramped_bytes + bytes_since(node, state->cramped_ns))

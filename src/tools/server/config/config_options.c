@@ -223,8 +223,11 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
              "--memory-limit applies, which is the usual way to limit a node. It is a setting of the cluster, like --maxmemory-policy"},
     {"memory-limit", 0, OPTION_BYTES, "SIZE", AT(memory_limit), 0, 65536 * GIB,
      .help = "the memory that the whole process may use, at least 64mb; half of it is for data, "
-             "rising to three quarters from 4gb up. Below 256mb it may be exceeded under load. 0 means the limit of "
+             "rising to three quarters from 4gb up, and further values go to the disk. Below 256mb it may be exceeded under load. 0 means the limit of "
              "its container, or else the machine's memory. A lower limit of the container always counts"},
+    {"disk-limit", 0, OPTION_BYTES, "SIZE", AT(disk_limit), 0, GIB << 20, .only = "server",
+     .help = "the disk space that the node counts on for data beyond its memory, which may grow to about a third of "
+             "it. 0 means what the node's files take and what is free. With too little, all data stays in memory"},
     {"memory-shared-by", 0, OPTION_NUMBER, "N", AT(memory_sharers), 0, 1000,
      .help = "without --memory-limit, the number of processes that share the container's or machine's memory equally"},
     {"maxmemory-policy", 0, OPTION_TEXT, "NAME", AT(memory_policy), .only = "server",
