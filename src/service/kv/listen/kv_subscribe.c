@@ -167,14 +167,14 @@ static void go_ahead_of_grant(struct kv_call *call, uint64_t bytes)
     }
     uint64_t taken = bytes_ahead(kv) + bytes;
     /* A transaction may be undone, so it leaves no want. */
-    uint64_t needed = kv_bytes_in_memory(kv) + bytes;
-    if (!kv_bound_may_grow(kv, needed, call->nested) || taken > smaller(kv->memory.share / PARTS, BYTES_MAX))
+    if (!kv_bound_may_grow(kv, kv_bytes_in_memory(kv) + bytes, call->nested) ||
+        taken > smaller(kv->memory.share / PARTS, BYTES_MAX))
         return;
     uint8_t value[sizeof taken];
     store_u64(value, taken);
     if (counts_ahead(kv))
         kv_row_put(kv, AHEAD, (struct item_key){0}, span_of(value, sizeof value));
-    kv->meter.bytes_max = larger(kv->meter.bytes_max, needed);
+    kv->meter.bytes_max = larger(kv->meter.bytes_max, kv_bytes_in_memory(kv) + bytes);
 }
 
 static bool has_room(struct kv_call *call)
