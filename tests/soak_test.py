@@ -38,7 +38,7 @@ def listed(counts):
 class Soak:
     def __init__(self, cluster, options):
         self.cluster, self.options, self.begin = cluster, options, time.monotonic()
-        self.bulk = Bulk(cluster, options.seed, options.keys)
+        self.bulk = Bulk(cluster, options.seed, options.keys, options.padding)
         self.loads = [kind(cluster, options.seed) for kind in (Registers, Lists, Bank, Jobs, Etcd, Mqtt)] + [self.bulk]
         self.faults, self.changes = Faults(cluster, options.seed, self.say), Changes(cluster, options.seed, self.say)
         self.resources, self.outcomes = Resources(cluster), collections.Counter()
@@ -119,7 +119,7 @@ def run(folder, options):
         controls.device_drops_what_is_not_flushed(folder)
         controls.missing_sync_is_noticed(folder, options.protocol, options.seed)
         return []
-    with SoakCluster(folder, options.protocol, options.keys, options.seed) as cluster:
+    with SoakCluster(folder, options.protocol, options.keys, options.seed, padding=options.padding) as cluster:
         try:
             return Soak(cluster, options).run()
         except AssertionError:
@@ -138,6 +138,8 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--minutes", type=float, default=5, help="of faults (5)")
     parser.add_argument("--keys", type=int, default=100000, help="that last for the whole run (100000)")
+    parser.add_argument("--padding", type=int, default=0,
+                        help="bytes that are added to each of their values; the memory is then a sixth of the data (0)")
     parser.add_argument("--rate", type=float, default=40, help="steps of all clients together in a second (40)")
     parser.add_argument("--window", type=float, default=45, help="seconds of faults between two verdicts (45)")
     parser.add_argument("--protocol", default="raft", choices=["raft", "paxos"], help="of all groups (raft)")

@@ -115,7 +115,8 @@ class Backup:
         assert status == 0, f"the backup cannot be restored: {text}"
         command = [*TIED, PROGRAM, "server", "--data", self.folder / "restored/node-1",
                    "--listen", f"127.0.0.1:{RESTORED_PORT}", "--etcd-port", str(RESTORED_PORT + ETCD_ABOVE),
-                   "--protocol", self.cluster.protocol, "--log-size", "16mb", "--poll-time", "0"]
+                   "--protocol", self.cluster.protocol, "--log-size", "16mb", "--poll-time", "0",
+                   "--memory-limit", str(self.cluster.memory_limit)]
         with open(self.folder / "log", "wb") as log, subprocess.Popen(command, stdout=log, stderr=log) as server:
             try:
                 self.cluster.wait("the restored node answers", lambda: server.poll() or ask(RESTORED_PORT, "PING"))

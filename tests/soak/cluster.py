@@ -76,12 +76,16 @@ class SoakNode(Node):
 
 
 class SoakCluster:
-    """`survivals` are the shares of unflushed blocks that a disk may keep. Each boot draws one of them."""
+    """`survivals` are the shares of unflushed blocks that a disk may keep. Each boot draws one of them.
 
-    def __init__(self, folder, protocol, keys, seed, survivals=(0, 0, 0.5, 0.9), environment=()):
+    With a `padding` of each key's value, the nodes have a sixth of the data as their memory."""
+
+    def __init__(self, folder, protocol, keys, seed, survivals=(0, 0, 0.5, 0.9), environment=(), padding=0):
         self.folder, self.protocol, self.draw = folder, protocol, random.Random(seed)
         self.survivals, self.environment = survivals, environment
         self.memory_limit, self.disk_size = (256 << 20) + 400 * keys, (512 << 20) + 400 * keys
+        if padding:
+            self.memory_limit, self.disk_size = keys * padding // 6, self.disk_size + 5 * keys * padding
         self.options = ["--memory-limit", str(self.memory_limit), "--log-size", "16mb", "--lease", "500ms",
                         "--threads", "2", "--poll-time", "0", "--etcd-history", "20000", "--protected-mode", "no",
                         "--client-mode", "standalone"]

@@ -166,23 +166,27 @@ class Bulk(Load):
     BATCH, SAMPLE = 250, 40
     CHURN_KEYS = 32
 
-    def __init__(self, cluster, seed, keys):
+    def __init__(self, cluster, seed, keys, padding):
         super().__init__(cluster, seed)
+        self.padding = padding
         self.versions = [0] * max(1, keys // self.BATCH)
         self.unwritten, self.sample = [], []
 
     def names(self, batch):
         return [f"{{{batch}}}:{index}" for index in range(self.BATCH)]
 
+    def value(self, name, version):
+        return f"{version:<20}{name}" + (name * (self.padding // len(name) + 1))[:self.padding]
+
     def put(self, connection, batch, version):
-        connection.insist(["MSET", *(word for name in self.names(batch) for word in (name, f"{version:<20}{name}"))])
+        connection.insist(["MSET", *(word for name in self.names(batch) for word in (name, self.value(name, version)))])
         return version
 
     def get(self, connection, batch):
         names = self.names(batch)
         values = connection(["MGET", *names])
         version = (values[0] or "")[:20]
-        assert values == [version + name for name in names], f"batch {batch} is incomplete or mixed: {values}"
+        assert values == [self.value(name, version) for name in names], f"batch {batch} is incomplete or mixed: {values}"
         return int(version)
 
     def fill(self):
