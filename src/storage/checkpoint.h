@@ -112,6 +112,9 @@ struct checkpoint_range {
 /* The content that is to be added next. It is empty while the writer looks, and at the content's end when all is there.
  */
 struct checkpoint_range checkpoint_wanted(const struct checkpoint_writer *writer);
+/* What the member's value files hold of the annex is not read again. They must outlast the writer's steps. */
+struct value_files;
+void checkpoint_trust(struct checkpoint_writer *writer, const struct value_files *in_use);
 /* The list, once all content before the annex has been added. */
 struct span checkpoint_list(const struct checkpoint_writer *writer);
 

@@ -12,6 +12,15 @@ void annex_copy_close(struct annex_copy *copy)
     copy->is_open = false;
 }
 
+/* A member that must adopt again, since the log was cut during a long transfer, would never catch up if it read all. */
+static uint64_t bytes_in_use(const struct annex_copy *copy, struct value_name name)
+{
+    uint32_t number = copy->in_use != nullptr ? value_files_number_of(copy->in_use, name) : 0;
+    struct value_file_status file;
+    bool is_sound = number != 0 && value_files_from(copy->in_use, number, &file) && !file.is_condemned;
+    return is_sound ? smaller(file.written_bytes, copy->file.size) : 0;
+}
+
 static int open_next(struct annex_copy *copy)
 {
     char name[DISK_NAME_SIZE_MAX];
@@ -24,6 +33,7 @@ static int open_next(struct annex_copy *copy)
     }
     value_name_print(name, value_name_of(copy->group, &copy->file));
     copy->seed = value_seed(name);
+    copy->whole_bytes = bytes_in_use(copy, value_name_of(copy->group, &copy->file));
     copy->stage = COPY_CHECKS;
     int result = copy->disk->open(copy->disk, name, true, &copy->handle);
     copy->is_open = result == OK;

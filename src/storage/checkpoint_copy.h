@@ -6,14 +6,16 @@
 #define LOCKSTEP_STORAGE_CHECKPOINT_COPY_H
 
 #include "storage/checkpoint.h"
+#include "storage/value_files.h"
 #include "storage/value_format.h"
 
-/* The caller sets the first four, and zeros the rest. */
+/* The caller sets the first five, and zeros the rest. */
 struct annex_copy {
     struct heap *heap;
     struct disk *disk;
     uint32_t group;
     struct span rest; /* of the list, behind the present file */
+    const struct value_files *in_use; /* what these have is taken to be whole, unless they know better; may be NULL */
 
     enum { COPY_OPENS, COPY_CHECKS, COPY_TAKES, COPY_IS_DONE } stage;
     struct listed_file file;

@@ -5,7 +5,7 @@
 #include "storage/checkpoint_internal.h"
 #include "storage/value_format.h"
 
-enum { REMOVED_AT_ONCE = 16 };
+enum { REMOVED_AT_ONCE = 16, VALUES_AT_ONCE = 512 };
 
 static int remove_some(struct disk *disk, uint32_t group, bool temporary, uint32_t *found)
 {
@@ -22,14 +22,14 @@ static int remove_some(struct disk *disk, uint32_t group, bool temporary, uint32
 
 struct found_values {
     uint32_t group, count;
-    struct value_name names[REMOVED_AT_ONCE];
+    struct value_name names[VALUES_AT_ONCE];
 };
 
 static void note_values(void *context, const char *text)
 {
     struct found_values *found = context;
     struct value_name name;
-    if (found->count < REMOVED_AT_ONCE && value_name_parse(text, &name) && name.group == found->group)
+    if (found->count < VALUES_AT_ONCE && value_name_parse(text, &name) && name.group == found->group)
         found->names[found->count++] = name;
 }
 
@@ -43,7 +43,7 @@ static int remove_values(struct disk *disk, uint32_t group)
             value_name_print(name, found.names[i]);
             result = disk->now(disk, &(struct disk_request){.op = DISK_REMOVE, .name = name});
         }
-        if (result != OK || found.count < REMOVED_AT_ONCE)
+        if (result != OK || found.count < VALUES_AT_ONCE)
             return result;
     }
 }

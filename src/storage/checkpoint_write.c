@@ -125,7 +125,8 @@ static int copy_begin(struct checkpoint_writer *writer)
     if (value_list_frames(list) != writer->head.annex.size / FRAME_CONTENT)
         return ERROR_CORRUPT;
     checkpoint_add_annex(writer, writer->head.annex.list_at, list);
-    writer->copy = (struct annex_copy){writer->heap, writer->disk, writer->head.group, .rest = list};
+    writer->copy = (struct annex_copy){writer->heap, writer->disk, writer->head.group, list,
+                                       .in_use = writer->copy.in_use};
     return checkpoint_digest_close(writer->digest, &writer->head) == writer->head.digest ? OK : ERROR_CORRUPT;
 }
 
@@ -148,6 +149,11 @@ static void look(struct checkpoint_writer *writer)
         submit_for_any_file(writer, &request, NULL);
     else
         writer->error = result;
+}
+
+void checkpoint_trust(struct checkpoint_writer *writer, const struct value_files *in_use)
+{
+    writer->copy.in_use = in_use;
 }
 
 struct checkpoint_range checkpoint_wanted(const struct checkpoint_writer *writer)

@@ -7,6 +7,7 @@
 #include "base/compare.h"
 #include "base/error.h"
 #include "base/sorted.h"
+#include "storage/aside.h"
 #include "storage/checkpoint_internal.h"
 #include "storage/value_files_internal.h"
 
@@ -193,6 +194,16 @@ static int note_listed(struct idle_files *idle, uint64_t index)
     return result;
 }
 
+static void sweep_file(struct value_home *home, struct value_name name, enum value_sweep sweep)
+{
+    char text[DISK_NAME_SIZE_MAX];
+    value_name_print(text, name);
+    if (sweep == SWEEP_ASIDE)
+        (void)aside_put(home->disk, text);
+    else if (sweep == SWEEP_ALL || (name.start ^ home->start) >> VALUE_START_NODE_SHIFT == 0)
+        value_home_remove(home, name);
+}
+
 /* Nothing is removed while any checkpoint cannot be read. */
 void value_keep_sweep(struct value_files *files, enum value_sweep sweep, struct span spared)
 {
@@ -209,9 +220,8 @@ void value_keep_sweep(struct value_files *files, enum value_sweep sweep, struct 
     files->figures.retired_bytes = 0;
     for (uint32_t i = 0; result == OK && i < idle.count; i++) {
         files->figures.retired_bytes += idle.list[i].listed_bytes;
-        bool is_own = (idle.list[i].name.start ^ files->home->start) >> VALUE_START_NODE_SHIFT == 0;
-        if (idle.list[i].listed_bytes == 0 && (is_own || sweep == SWEEP_ALL) && !value_list_has(spared, idle.list[i].name))
-            value_home_remove(files->home, idle.list[i].name);
+        if (idle.list[i].listed_bytes == 0 && !value_list_has(spared, idle.list[i].name))
+            sweep_file(files->home, idle.list[i].name, sweep);
     }
     heap_free(files->home->heap, idle.list);
 }

@@ -2,6 +2,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/resource.h>
 
 #include "tools/cli.h"
 #include "tools/installed.h"
@@ -111,9 +112,20 @@ static int complete(int argc, char **argv)
 
 static const struct subcommand cli_complete = {.name = "complete", .run = complete};
 
+/* Each client of a node takes a descriptor, and so does each value file that a node or a tool has open. */
+static void raise_descriptor_limit(void)
+{
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur == limit.rlim_max)
+        return;
+    limit.rlim_cur = limit.rlim_max;
+    (void)setrlimit(RLIMIT_NOFILE, &limit); /* if not, a node makes do with what it has, and says so */
+}
+
 int main(int argc, char **argv)
 {
     (void)signal(SIGCHLD, SIG_DFL); /* if our parent ignored it, our children would leave no status */
+    raise_descriptor_limit();
     config_options_add_fronts();
     if (argc < 2) {
         print_commands(stderr);

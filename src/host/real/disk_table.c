@@ -7,6 +7,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "base/compare.h"
 #include "base/error.h"
 #include "base/panic.h"
 
@@ -15,6 +16,7 @@ enum {
     LOG_DESCRIPTORS_MIN = 24, /* enough for its spares and for the segments that are being written */
     LOG_DESCRIPTORS_MAX = 4096,
     LOG_DESCRIPTORS_KEPT = 64, /* process_clients_max reserves this many for each side of a mirror */
+    VALUE_DESCRIPTORS_MIN = 16,
 };
 
 void disk_table_init(struct disk_table *table, int directory)
@@ -24,7 +26,9 @@ void disk_table_init(struct disk_table *table, int directory)
     uint64_t share = limit / LOG_SHARE;
     share = share < LOG_DESCRIPTORS_MIN ? LOG_DESCRIPTORS_MIN : share;
     share = share > LOG_DESCRIPTORS_MAX ? LOG_DESCRIPTORS_MAX : share;
-    *table = (struct disk_table){.directory = directory, .log_descriptors_max = (uint32_t)share};
+    *table = (struct disk_table){.directory = directory,
+                                 .log_descriptors_max = (uint32_t)share,
+                                 .value_descriptors_max = (uint32_t)smaller(limit / 4, UINT32_MAX)};
 }
 
 void disk_table_free(struct disk_table *table)
@@ -38,7 +42,7 @@ void disk_table_free(struct disk_table *table)
     *table = (struct disk_table){.directory = -1};
 }
 
-/* ---- the log's share ---- */
+/* ---- the shares of the log and of value files ---- */
 
 static bool has_name(const struct disk_job *job, const char *name)
 {
@@ -53,35 +57,65 @@ static bool is_being_unlinked(const struct disk_table *table, const char *name)
     return false;
 }
 
+static bool can_close(const struct disk_table *table, const struct disk_entry *entry)
+{
+    return entry->fd >= 0 && entry->name[0] != '\0' && entry->pending == 0 && !is_being_unlinked(table, entry->name);
+}
+
+/* Returns it, or -1. */
+static int take_descriptor(struct disk_table *table, struct disk_entry *entry)
+{
+    int fd = entry->fd;
+    table->log_descriptors -= entry->synced && fd >= 0;
+    table->value_descriptors -= entry->holds_values && fd >= 0;
+    entry->fd = -1;
+    return fd;
+}
+
+/* Cold reads go to any of them, so they take turns. */
+static bool close_some_values(struct disk_table *table, const struct disk_entry *needed)
+{
+    for (uint32_t left = table->capacity; left > 0; left--) {
+        table->hand = (table->hand + 1) % table->capacity;
+        struct disk_entry *entry = &table->entries[table->hand];
+        if (entry->holds_values && entry != needed && can_close(table, entry)) {
+            close(take_descriptor(table, entry));
+            return true;
+        }
+    }
+    return false;
+}
+
 /* The names of the log's files ascend with time. False: no other file than `needed` can be closed. */
 static bool close_oldest(struct disk_table *table, const struct disk_entry *needed)
 {
     struct disk_entry *oldest = NULL;
     for (uint32_t i = 0; i < table->capacity; i++) {
         struct disk_entry *entry = &table->entries[i];
-        if (entry->fd >= 0 && entry->name[0] != '\0' && entry->pending == 0 && entry != needed &&
-            (oldest == NULL || strcmp(entry->name, oldest->name) < 0) && !is_being_unlinked(table, entry->name))
+        if (entry->synced && entry != needed && (oldest == NULL || strcmp(entry->name, oldest->name) < 0) &&
+            can_close(table, entry))
             oldest = entry;
     }
     if (oldest == NULL)
         return false;
-    close(oldest->fd);
-    oldest->fd = -1;
-    table->log_descriptors--;
+    close(take_descriptor(table, oldest));
     return true;
 }
 
 static void close_surplus(struct disk_table *table, const struct disk_entry *needed)
 {
-    while (table->log_descriptors > table->log_descriptors_max)
-        if (!close_oldest(table, needed))
-            return;
+    while (table->log_descriptors > table->log_descriptors_max && close_oldest(table, needed))
+        continue;
+    while (table->value_descriptors > table->value_descriptors_max && close_some_values(table, needed))
+        continue;
 }
 
 void disk_table_limit_log(struct disk_table *table, uint32_t unclaimed)
 {
     if (table->log_descriptors_max > (uint64_t)LOG_DESCRIPTORS_KEPT + unclaimed)
         table->log_descriptors_max = LOG_DESCRIPTORS_KEPT + unclaimed;
+    uint64_t left = beyond(unclaimed, beyond(table->log_descriptors_max, LOG_DESCRIPTORS_KEPT));
+    table->value_descriptors_max = (uint32_t)larger(left, VALUE_DESCRIPTORS_MIN);
     close_surplus(table, NULL);
 }
 
@@ -89,6 +123,7 @@ static void give_descriptor(struct disk_table *table, struct disk_entry *entry, 
 {
     entry->fd = fd;
     table->log_descriptors += entry->synced;
+    table->value_descriptors += entry->holds_values;
     close_surplus(table, entry);
 }
 
@@ -102,7 +137,7 @@ int disk_table_descriptor(struct disk_table *table, struct disk_entry *entry)
     int fd;
     do
         fd = disk_file_open(table->directory, entry->name, false, &entry->synced);
-    while (fd == ERROR_BUSY && close_oldest(table, entry));
+    while (fd == ERROR_BUSY && (close_some_values(table, entry) || close_oldest(table, entry)));
     if (fd >= 0)
         give_descriptor(table, entry, fd);
     return fd == ERROR_NOT_FOUND ? ERROR_IO : fd;
@@ -182,7 +217,7 @@ int disk_table_open(struct disk_table *table, const char *name, bool create, uin
                                  .synced = synced,
                                  .temporary = disk_name_is_temporary(name),
                                  .holds_values = disk_name_is_values(name)};
-    if (synced)
+    if (synced || entry->holds_values)
         snprintf(entry->name, sizeof entry->name, "%s", name);
     give_descriptor(table, entry, fd);
     *handle = place;
@@ -203,8 +238,7 @@ void disk_entry_forget_fetched(struct disk_entry *entry)
 
 int disk_table_release(struct disk_table *table, struct disk_entry *entry)
 {
-    int fd = entry->fd;
-    table->log_descriptors -= entry->synced && fd >= 0;
+    int fd = take_descriptor(table, entry);
     disk_entry_forget_fetched(entry);
     *entry = (struct disk_entry){.fd = -1};
     return fd;

@@ -3,7 +3,8 @@
  * The log has a handle for each of its segments, and grows with the data. If it took all descriptors of the process,
  * the checkpoint that would shorten it could not be opened. So the log gets only a share of them. Beyond that share its
  * oldest files give up their descriptors, and are opened again by name when they are used. Closing one hides no
- * failed write, because each write to the log is durable when it returns. */
+ * failed write, because each write to the log is durable when it returns. The same goes for value files, which get what
+ * the clients and the log leave. */
 #ifndef LOCKSTEP_HOST_REAL_DISK_TABLE_H
 #define LOCKSTEP_HOST_REAL_DISK_TABLE_H
 
@@ -31,6 +32,8 @@ struct disk_table {
     struct disk_entry *entries; /* they move when a file is opened */
     uint32_t capacity;
     uint32_t log_descriptors, log_descriptors_max;
+    uint32_t value_descriptors, value_descriptors_max;
+    uint32_t hand;              /* the place of the value file that was closed last */
     struct disk_job *unlinking; /* the renames and removals that are under way */
 };
 

@@ -22,13 +22,13 @@ static struct checkpoint_head head_of(const struct node *node)
                                     .keep_from = 1};
 }
 
-/* The checkpoints that wait for the file need as much room again. */
+/* The checkpoints that wait for the file need their room again, but not that of their value files. */
 int point_copy_begin(struct node *node)
 {
     const struct checkpoint_head head = head_of(node);
     uint64_t bytes = 0;
     for (uint32_t i = 0; i < node->member_count; i++)
-        bytes += 2 * node->members[i]->checkpoint_head.size;
+        bytes += node->members[i]->checkpoint_head.size + checkpoint_own_size(&node->members[i]->checkpoint_head);
     if (wal_is_short(node->wal) || node->disk->room(node->disk) < bytes + wal_counters(node->wal)->segment_bytes)
         return ERROR_NO_SPACE;
     *copy_of(node) = (struct point_copy){0};

@@ -15,10 +15,11 @@ enum cold_message { COLD_LACK = 52, COLD_LEND, COLD_MESSAGES_END }; /* of HEADER
 
 struct cold {
     struct value_home home;
-    /* The files of members that have gone while the disk had a batch of theirs. */
-    struct value_files **orphans;
-    uint32_t orphan_count, orphan_capacity;
-    uint32_t open_count; /* of members that have a door */
+    struct open_files {
+        struct value_files *files;
+        struct member *member; /* NULL: it has gone while the disk had a batch of these files */
+    } *open;
+    uint32_t open_count, open_capacity;
     struct fetches fetches;
     uint32_t awaited;          /* by the command that is being probed */
     char refusal[REASON_SIZE]; /* node_fetch_refusal */

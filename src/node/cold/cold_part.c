@@ -98,17 +98,6 @@ bool node_is_fetching(const struct node *node, uint32_t number)
 
 /* ---- members ---- */
 
-static void make_home(struct node *node)
-{
-    const struct node_options *options = node->options;
-    cold_of(node)->home = (struct value_home){
-        .disk = node->disk,
-        .heap = node->heap,
-        .file_bytes = smaller(larger(options->wal_segment_bytes, FILE_BYTES_MIN), FILE_BYTES_MAX)};
-    cold_of(node)->fetches.heap = node->heap;
-    cold_of(node)->fetches.disk = node->disk;
-}
-
 /* The incarnation is not known before the directory has been opened. */
 static uint64_t start_of(const struct node *node)
 {
@@ -116,17 +105,27 @@ static uint64_t start_of(const struct node *node)
     return (uint64_t)node->options->id << VALUE_START_NODE_SHIFT | drawn >> (64 - VALUE_START_NODE_SHIFT);
 }
 
-/* Each member has its place among the orphans beforehand, since its end cannot fail. */
+static void make_home(struct node *node)
+{
+    const struct node_options *options = node->options;
+    cold_of(node)->home = (struct value_home){
+        .disk = node->disk,
+        .heap = node->heap,
+        .start = start_of(node),
+        .file_bytes = smaller(larger(options->wal_segment_bytes, FILE_BYTES_MIN), FILE_BYTES_MAX)};
+    cold_of(node)->fetches.heap = node->heap;
+    cold_of(node)->fetches.disk = node->disk;
+}
+
 static void open_door(struct member *member)
 {
     struct cold *cold = cold_of(member->node);
     if (!node_may_have_cold(member->node) || member->memory == nullptr ||
         member->memory->cache.keeper.context == nullptr ||
-        !array_reserve(member->node->heap, &cold->orphans, &cold->orphan_capacity,
-                       cold->orphan_count + cold->open_count + 1) ||
+        !array_reserve(member->node->heap, &cold->open, &cold->open_capacity, cold->open_count + 1) ||
         (member->values = value_files_create(&cold->home, member->spec->group)) == nullptr)
         return;
-    cold->open_count++;
+    cold->open[cold->open_count++] = (struct open_files){member->values, member};
     struct cold_door *door = &member_cold_of(member)->door;
     *door = (struct cold_door){member, put, cold_read, want, release, is_leaving, cold_try_read, cold_lack, keep, claim};
     member->memory->cache.door = door;
@@ -237,49 +236,48 @@ static void start(struct member *member)
     cold_damage_starts(member);
 }
 
-static void close_files(struct member *member, bool removes)
+static void close_files(struct cold *cold, struct open_files *open, bool removes)
 {
-    struct cold *cold = cold_of(member->node);
-    if (member->values == nullptr)
+    if (open->member != nullptr)
+        open->member->values = nullptr;
+    open->member = nullptr;
+    if (removes && value_files_figures(open->files).is_writing)
         return;
-    if (removes && figures_of(member).is_writing)
-        cold->orphans[cold->orphan_count++] = member->values;
-    else
-        value_files_destroy(member->values, removes);
-    cold->open_count--;
-    member->values = nullptr;
+    value_files_destroy(open->files, removes);
+    *open = cold->open[--cold->open_count];
 }
 
 static void free_member(struct member *member)
 {
-    close_files(member, true);
+    struct cold *cold = cold_of(member->node);
+    for (uint32_t i = 0; member->values != nullptr; i++)
+        if (cold->open[i].member == member)
+            close_files(cold, &cold->open[i], true);
     cold_damage_free(member);
 }
 
 static void close_all(struct node *node)
 {
     struct cold *cold = cold_of(node);
-    for (uint32_t i = 0; cold->open_count > 0 && i < node->member_count; i++)
-        close_files(node->members[i], false);
-    while (cold->orphan_count > 0)
-        value_files_destroy(cold->orphans[--cold->orphan_count], false);
+    while (cold->open_count > 0)
+        close_files(cold, cold->open, false);
     value_home_free(&cold->home);
 }
 
+/* The member may have been dropped, and wait for its end. */
 static void disk_complete(struct node *node, uint64_t token, int status)
 {
     struct cold *cold = cold_of(node);
     if (disk_token_owner(token) != DISK_TOKEN_VALUES || value_home_complete(&cold->home, token) ||
         fetches_complete(&cold->fetches, token, status, node->now_ns))
         return;
-    for (struct member *member = node->awake; member != nullptr; member = member->rest.next)
-        if (member->values != nullptr && value_files_complete(member->values, token, status))
-            member->rest.untidy = true; /* its service may be waiting for room */
-    for (uint32_t i = 0; i < cold->orphan_count; i++) {
-        if (!value_files_complete(cold->orphans[i], token, status))
+    for (struct open_files *open = cold->open; open < cold->open + cold->open_count; open++) {
+        if (!value_files_complete(open->files, token, status))
             continue;
-        value_files_destroy(cold->orphans[i], true);
-        cold->orphans[i] = cold->orphans[--cold->orphan_count];
+        if (open->member != nullptr)
+            open->member->rest.untidy = true; /* its service may be waiting for room */
+        else
+            close_files(cold, open, true);
         return;
     }
 }

@@ -431,7 +431,7 @@ static void let_writer_look(struct member *member)
         state->pause_until_ns = now_ns + NS_PER_MS;
         return;
     }
-    if (state->retry_at_ns <= now_ns) {
+    if (!state->is_local && state->retry_at_ns <= now_ns) {
         state->retry_at_ns = now_ns + RENEW_LOAN_MS * NS_PER_MS;
         ask_for(member, 0);
     }
@@ -467,13 +467,16 @@ static int begin_file(struct member *member, const struct chunk *chunk)
                                            .origin = PART_ADOPTED,
                                            .sealed = !group_can(member->spec)->checkpoint_alone || state->seal.size != 0,
                                            .seal = state->seal};
-    if (chunk->annex_size > 0 && member->values != NULL && !state->head.sealed && !state->is_local)
+    if (chunk->annex_size > 0 && member->values != NULL && !state->head.sealed)
         state->head.annex = (typeof(state->head.annex)){chunk->annex_size, chunk->list_at, chunk->list_size};
     state->annex_at = chunk->size - chunk->annex_size;
     state->end = checkpoint_own_size(&state->head);
     state->asked = chunk_size(0, state->annex_at);
     checkpoint_follow(&state->head, &member->checkpoint_head);
-    return checkpoint_begin(&state->writer, member->node->heap, member->node->disk, &state->head);
+    int error = checkpoint_begin(&state->writer, member->node->heap, member->node->disk, &state->head);
+    if (error == OK)
+        checkpoint_trust(state->writer, member->values);
+    return error;
 }
 
 static void take_chunk(struct member *member, const struct chunk *chunk)

@@ -31,6 +31,7 @@
 #include "node/kernel/node_parts.h"
 #include "node/kernel/node_start.h"
 #include "node/node_rules.h"
+#include "storage/value_keep.h"
 
 /* ---- what is accepted as lost ---- */
 
@@ -197,6 +198,8 @@ static int restore_checkpoint(struct restoring *restoring, char *why, size_t why
     const struct inventory_group *noted = node_kept_group(node, member->spec->group);
     if (damaged || (noted != NULL && noted->checkpoint > head.index))
         restoring->must_stop_loading = NULL; /* only a member that starts can store its loss */
+    else if (member->values != NULL)
+        value_keep_sweep(member->values, SWEEP_OWN, (struct span){}); /* or starts that fail would fill the disk */
     if (found)
         error = load_checkpoint(restoring, &head, why, why_size);
     if (found && error < 0)
@@ -636,6 +639,8 @@ static int set_aside(struct restoring *restoring, bool is_given_up)
     const struct inventory_group instead = {.group = group, .checkpoint = restoring->checkpoint};
     node_keep_group(member->node, is_given_up ? &instead : &missed);
     member->kept.awaits_checkpoint = !is_given_up;
+    if (is_given_up && member->values != NULL)
+        value_keep_sweep(member->values, SWEEP_ASIDE, (struct span){});
     return error;
 }
 

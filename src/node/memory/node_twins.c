@@ -104,7 +104,8 @@ static uint64_t bytes_being_adopted(const struct member *twin)
     for (uint32_t i = 0; i < node->member_count; i++) {
         const struct member *other = node->members[i];
         if (other != twin && other->adopting.phase != ADOPT_NONE)
-            bytes += beyond(other->adopting.head.size, larger(data_of(other), other->adopting.loaded));
+            bytes += beyond(other->adopting.head.size - other->adopting.head.annex.size,
+                            larger(data_of(other), other->adopting.loaded));
     }
     return bytes;
 }

@@ -311,14 +311,14 @@ static void abandon_unfit_checkpoint(struct member *member)
     struct succession *state = succession_of(member);
     const struct adopting *adopting = &member->adopting;
     if (adopting->phase != ADOPT_FETCH || adopting->is_local || adopting->head.size == 0 ||
-        !lacks_room_for(member, adopting->head.size))
+        !lacks_room_for(member, adopting->annex_at))
         return;
     if (state->wants_own_keys) {
-        if (!node_twin_awaits_other_split(member->node, member->spec->group, adopting->head.size))
+        if (!node_twin_awaits_other_split(member->node, member->spec->group, adopting->annex_at))
             return;
         state->ask_ns = member->node->now_ns + NS_PER_S; /* each try fetches some chunks */
     }
-    state->unfit_bytes = adopting->head.size;
+    state->unfit_bytes = adopting->annex_at;
     member_adopt_abandon(member);
 }
 

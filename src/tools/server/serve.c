@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include "base/error.h"
@@ -26,16 +25,6 @@
 #include "host/real/host.h"
 #include "host/real/founding/founding.h"
 #include "host/real/promotion/promotion.h"
-
-/* Each client takes a descriptor, and CONFIG SET maxclients may ask for more of them later. */
-static void raise_descriptor_limit(void)
-{
-    struct rlimit limit;
-    if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur == limit.rlim_max)
-        return;
-    limit.rlim_cur = limit.rlim_max;
-    (void)setrlimit(RLIMIT_NOFILE, &limit); /* if not, the node makes do with what it has, and says so */
-}
 
 /* CLI_AGAIN: the node is to be made again. */
 enum { CLI_AGAIN = -1 };
@@ -309,7 +298,6 @@ int serve(const struct subcommand *command, int argc, char **argv)
     /* A client or a reader of the log that goes away is an error of one write, not the end of the node. */
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN); /* a file that may not grow (ulimit -f) is one without room */
-    raise_descriptor_limit();
     if (!config_host_options(config)->core_dumps)
         secrets_forbid_dumps();
     int result = run_until_done(command->name, config);
