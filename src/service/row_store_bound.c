@@ -57,7 +57,7 @@ void row_store_note_remove(struct row_store *store, enum row_note note)
 /* All 0 if the node has made none. */
 static struct memory_grant find(struct row_store *store, uint32_t node)
 {
-    struct memory_grant grant;
+    struct memory_grant grant = {0}; /* these services take no grants of disk */
     (void)get(store, node, &grant, GRANT_WORDS);
     return grant;
 }
