@@ -20,11 +20,12 @@ static struct {
 } run;
 
 /* These fill the memory themselves, take a refusal for a loss, have larger values than a command may hold here, or run
- * a node that has no value files. */
+ * a node that has no value files. `oversized` leaves itself out beside shards. */
 static bool is_left_out(const struct mix *mix)
 {
-    return (mix->features & (FEATURE_BIT(memory) | FEATURE_BIT(reserves) | FEATURE_BIT(oversized) | FEATURE_BIT(large) |
-                             FEATURE_BIT(etcd) | FEATURE_BIT(mqtt) | FEATURE_BIT(upgrade) | FEATURE_BIT(backups))) != 0;
+    return (mix->features & (FEATURE_BIT(memory) | FEATURE_BIT(reserves) | FEATURE_BIT(large) | FEATURE_BIT(mqtt) |
+                             FEATURE_BIT(backups))) != 0 ||
+           (mix_has(mix, FEATURE_oversized) && !mix_has(mix, FEATURE_shards));
 }
 
 static void configure(struct mix *mix)
@@ -134,20 +135,19 @@ static void act(struct mix *mix)
     }
 }
 
-static bool holds_more_than_memory(const struct process *process)
+static bool has_outgrown(const struct process *process)
 {
-    return node_data_bytes(process->node) > process->options.memory_bytes &&
-           node_load(process->node).heap_bytes < process->options.memory_bytes / 4 * 3;
+    return holds_much(process) && node_load(process->node).heap_bytes < process->options.memory_bytes / 8 * 5;
 }
 
 static bool has_occurred(const struct mix *mix)
 {
-    return run.is_on && mix_any_node(mix, holds_more_than_memory);
+    return run.is_on && mix_any_node(mix, has_outgrown);
 }
 
 const struct feature outgrown_feature = {.name = "outgrown",
-                                         .evidence = "a node held more data than it has memory",
-                                         .percent = 80,
+                                         .evidence = "a node held half as much data again as its memory allows",
+                                         .percent = 90,
                                          .needs = FEATURE_BIT(cold),
                                          .configure = configure,
                                          .start = start,
