@@ -9,6 +9,9 @@
 struct member;
 struct node;
 
+/* The disk's budget is this part of what the log and the checkpoints leave (memory/node_disk.c). */
+enum { NODE_DISK_BUDGET_PARTS = 3 };
+
 /* Values are to go cold while the member's service uses more of its heap. 0: there is no limit.
  *
  * It looks at all members as they are, so it also holds where no turns run. The figure of each member falls as another
@@ -32,6 +35,8 @@ struct node_cache_figures {
     uint64_t resident_bytes; /* of node_data_bytes, what must stay in memory */
     uint64_t heap_bytes;     /* that the data takes of the memory now */
     uint64_t disk_bytes_max; /* the most data that the disk is granted for; 0: the data stays in memory */
+    uint64_t resident_bytes_max;
+    bool disk_is_first; /* data like the present fills the disk's budget before the memory */
 };
 struct node_cache_figures node_cache_figures(const struct node *node);
 

@@ -194,7 +194,11 @@ uint64_t node_shrinkable_bytes(const struct node *node)
 
 struct node_cache_figures node_cache_figures(const struct node *node)
 {
+    uint64_t budget = node_disk_budget(node), services = node_services_bytes(node);
     return (struct node_cache_figures){.resident_bytes = node_resident_bytes(node),
                                        .heap_bytes = node_load(node).heap_bytes,
-                                       .disk_bytes_max = node_disk_budget(node)};
+                                       .disk_bytes_max = budget,
+                                       .resident_bytes_max = node_keys_bytes_max(node) + services,
+                                       .disk_is_first = budget != 0 && node_keys_logical_max(node, 8) >=
+                                                                           beyond(budget, services) / 8 * 8};
 }

@@ -10,7 +10,6 @@
 
 enum {
     CHECKPOINTS = 3,   /* two that are kept, and one that is being written */
-    BUDGET_PARTS = 3,  /* of what is left */
     STEP_PARTS = 8,    /* of what is free: a grant that is wrong by more is renewed, */
     LEAST_PARTS = 256, /* unless all grants together are wrong by less than this part of the budget */
 };
@@ -21,7 +20,8 @@ uint64_t node_disk_budget(const struct node *node)
     if (!node_may_outgrow(node) || grants_of(node)->is_cache)
         return 0;
     uint64_t share = node_data_share(node);
-    uint64_t budget = beyond(options->cache.disk_bytes, options->log_bytes + CHECKPOINTS * share) / BUDGET_PARTS;
+    uint64_t left = beyond(options->cache.disk_bytes, options->log_bytes + CHECKPOINTS * share);
+    uint64_t budget = left / NODE_DISK_BUDGET_PARTS;
     return budget > share ? budget : 0; /* a small disk must not lower the limit */
 }
 

@@ -55,6 +55,7 @@ struct node_shares node_shares(const struct node *node, uint32_t group)
     struct node_shares shares = {.group_bytes = member->memory->share,
                                  .own_bytes = member->memory->own.share,
                                  .disk_bytes = member->memory->disk,
+                                 .own_disk_bytes = member->memory->own.disk,
                                  .resident_bytes = data_of(member),
                                  .coolable_bytes = logical_of(member) - data_of(member),
                                  .is_service = member_is_service(member)};
