@@ -15,6 +15,7 @@ struct group_figures {
     uint32_t group, leader; /* 0: it has none */
     uint64_t bytes, keys;
     uint32_t ops, load;             /* commands per second: now, and averaged over several seconds */
+    uint16_t coolable_parts;        /* as in placement_group */
     uint16_t slots;                 /* that the shard owned when these were measured */
     enum placement_trouble trouble; /* of the transfer in which it gives */
     bool sheds;                     /* `bytes` still counts keys that it has given away */
@@ -27,7 +28,7 @@ struct node_figures {
     uint64_t machine, capacity_bytes, used_bytes;
     char zone[ZONE_SIZE];
     /* These are as in placement_node. The room on the disk is a power of two. */
-    uint64_t split_capacity_bytes, disk_room_bytes;
+    uint64_t split_capacity_bytes, disk_room_bytes, bytes_max, resident_bytes_max;
     bool disk_is_full;
 };
 

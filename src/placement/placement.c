@@ -3,6 +3,7 @@
  * Evenness is measured by weight. A copy of a shard weighs one unit, up to one more for an average shard's bytes, and
  * up to one more for an average shard's load. Bytes and load count fully only when the average is well above a floor,
  * so that a few keys or commands move nothing. */
+#include "base/compare.h"
 #include "base/error.h"
 #include "placement/placement_internal.h"
 
@@ -24,13 +25,28 @@ struct placement_goals placement_usual_goals(void)
 
 /* ---- accounts ---- */
 
-bool account_has_room(const struct account *account, uint64_t bytes, uint32_t percent)
+static uint64_t resident_part(const struct placement_group *like, uint64_t bytes)
+{
+    return bytes - bytes / PLACEMENT_COOLABLE_PARTS * like->coolable_parts;
+}
+
+bool account_has_room(const struct account *account, const struct placement_group *like, uint64_t bytes,
+                      uint32_t percent)
 {
     const struct placement_node *node = account->node;
     if (node->disk_room_bytes != 0 && account->arriving_bytes + bytes > node->disk_room_bytes / DISK_TIMES)
         return false;
-    return node->capacity_bytes == 0 ||
-           node->used_bytes + account->arriving_bytes + bytes <= node->capacity_bytes / 100 * percent;
+    if (node->resident_bytes_max != 0 &&
+        account->resident_bytes + resident_part(like, bytes) > node->resident_bytes_max / 100 * percent)
+        return false;
+    uint64_t most = larger(node->capacity_bytes, node->bytes_max);
+    return most == 0 || node->used_bytes + account->arriving_bytes + bytes <= most / 100 * percent;
+}
+
+void account_receive(struct account *account, const struct placement_group *like, uint64_t bytes)
+{
+    account->arriving_bytes += bytes;
+    account->resident_bytes += resident_part(like, bytes);
 }
 
 static uint32_t minus_one(uint32_t count)
@@ -48,7 +64,7 @@ static void enter_move(struct work *work, const struct placement_group *group, c
             continue;
         struct account *account = account_of(work, next->nodes[i]);
         account->weight += weight;
-        account->arriving_bytes += group->bytes;
+        account_receive(account, group, group->bytes);
         account->arrivals++;
         copies = true;
     }
@@ -113,6 +129,13 @@ static void enter_group(struct work *work, const struct placement_group *group)
     bool is_on_all = group->kind == PLACEMENT_UNSHARDED;
     for (uint32_t i = 0; i < group->members.count && !is_on_all; i++)
         account_of(work, group->members.nodes[i])->weight += standing->weight;
+    uint64_t resident = resident_part(group, group->bytes);
+    if (is_on_all || group->kind == PLACEMENT_VOTERS)
+        for (uint32_t i = 0; i < work->cluster->node_count; i++)
+            work->accounts[i].resident_bytes += resident;
+    else
+        for (uint32_t i = 0; i < group->members.count; i++)
+            account_of(work, group->members.nodes[i])->resident_bytes += resident;
     if (placement_is_ordinary(group))
         work->beginning_at[group->first_slot] = (uint16_t)(group - work->cluster->groups);
     if (placement_gives(group))

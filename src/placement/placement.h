@@ -40,6 +40,7 @@ enum {
     PLACEMENT_VOTERS_MAX = 7,
     PLACEMENT_TRANSFERS_MAX = 16, /* at the same time */
     PLACEMENT_TEXT_SIZE = 256,
+    PLACEMENT_COOLABLE_PARTS = 512,
 };
 
 /* ---- the cluster ---- */
@@ -76,6 +77,9 @@ struct placement_node {
     uint64_t machine;                    /* the same; 0: not known */
     uint64_t capacity_bytes, used_bytes; /* for data; a capacity of 0 means no limit */
     uint64_t split_capacity_bytes;       /* the same whatever maxmemory says, with what the node lends for a split */
+    /* The capacity is for data like that which the node has. If its data may exceed its memory, other data meets these
+     * two limits: of all bytes, and of those that must stay in memory. Otherwise both are 0. */
+    uint64_t bytes_max, resident_bytes_max;
 };
 
 enum placement_kind {
@@ -120,6 +124,7 @@ struct placement_group {
     bool has_busy_slot; /* most of its load is on one slot, as with one busy key, so a split would not spread it */
     /* A new shard has had no room for its lowest slot, or for its highest. So it gives from its other edge. */
     bool bottom_stays, top_stays;
+    uint16_t coolable_parts; /* of its bytes, so many of PLACEMENT_COOLABLE_PARTS need not stay in memory */
     uint64_t bytes;
     uint64_t load; /* commands per second, averaged over several seconds */
 };

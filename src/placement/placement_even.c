@@ -36,7 +36,7 @@ static const struct account *find_taker(const struct work *work, const struct pl
     uint32_t cost = UINT32_MAX, percent = work->goals->one_threshold ? FULL_PERCENT : ROOMY_PERCENT;
     for (uint32_t i = 0; i < work->usable_count && work->order[i]->weight < weight_limit; i++) {
         const struct account *to = work->order[i];
-        if (placement_has(&group->members, to->node->id) || !account_has_room(to, group->bytes, percent))
+        if (placement_has(&group->members, to->node->id) || !account_has_room(to, group, group->bytes, percent))
             continue;
         cost = cost != UINT32_MAX ? cost : members_cost(work, &group->members);
         *out = group->members;
@@ -112,7 +112,9 @@ static void split_onto_others(struct work *work, const struct account *from)
         return;
     for (uint32_t parts = 2; parts <= PIECE_PARTS_MAX; parts *= 2) {
         uint32_t slots = placement_slots(largest) / parts;
-        struct placement_group piece = {.members = largest->members, .bytes = placement_share(largest, slots)};
+        struct placement_group piece = {.members = largest->members,
+                                        .coolable_parts = largest->coolable_parts,
+                                        .bytes = placement_share(largest, slots)};
         if (!place_piece(work, &piece, from))
             continue;
         struct placement_step step = {.reason = PLACEMENT_NODE_FULL, .node = from->node->id, .members = piece.members};

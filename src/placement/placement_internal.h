@@ -28,6 +28,7 @@ struct account {
     const struct placement_node *node;
     int64_t weight, leading; /* the sums over its copies, and over the groups that it leads */
     uint64_t arriving_bytes, leaving_bytes;
+    uint64_t resident_bytes; /* of its copies and of what arrives */
     uint64_t run_bytes; /* for placement_merge.c */
     uint32_t arrivals;
     bool exhausted; /* no step from it was found in this call */
@@ -67,8 +68,10 @@ bool work_begin(struct work *work, const struct placement_cluster *cluster, stru
 void work_end(struct work *work, struct heap *heap);
 /* Appends a step, and enters it into the accounts. */
 void work_take(struct work *work, const struct placement_group *group, struct placement_step step);
-/* Does the node stay within that share of its capacity if it gets so many more bytes? Its disk must have room too. */
-bool account_has_room(const struct account *account, uint64_t bytes, uint32_t percent);
+/* Does the node stay within that share of its limits if it gets so many more bytes like those of the group? */
+bool account_has_room(const struct account *account, const struct placement_group *like, uint64_t bytes,
+                      uint32_t percent);
+void account_receive(struct account *account, const struct placement_group *like, uint64_t bytes);
 
 static inline struct account *account_of(const struct work *work, uint32_t id)
 {

@@ -73,14 +73,15 @@ static uint32_t best_newcomer(const struct work *work, const struct placement_gr
         bool is_copied = group != NULL && placement_has(&group->copied, at->node->id);
         bool has_copy = group == NULL || placement_holds(group, at->node->id) || is_copied;
         if (!is_usable(at->node) || placement_has(members, at->node->id) ||
-            (!has_copy && !account_has_room(at, bytes, BRIM_PERCENT)))
+            (!has_copy && !account_has_room(at, group, bytes, BRIM_PERCENT)))
             continue;
         struct placement_members more = *members;
         placement_add(&more, at->node->id);
         uint32_t cost = cost_at(work, &more, size);
         if (cost / COST_CROWDED > crowded)
             continue;
-        cost = 2 * cost + (needs_room && !is_copied && !account_has_room(at, has_copy ? 0 : bytes, ROOMY_PERCENT));
+        cost = 2 * cost +
+               (needs_room && !is_copied && !account_has_room(at, group, has_copy ? 0 : bytes, ROOMY_PERCENT));
         cost = 2 * cost + (!has_copy && group->copied.count > 0);
         if (best == NULL || cost < best_cost || (cost == best_cost && at->weight < best->weight)) {
             best = at;
@@ -153,7 +154,8 @@ static uint32_t least_cost(struct work *work, uint32_t size)
 struct placement_members members_of_new_shard(const struct work *work, const struct placement_group *giver,
                                               uint64_t bytes)
 {
-    const struct placement_group piece = {.kind = giver->kind, .members = giver->members, .bytes = bytes};
+    const struct placement_group piece = {
+        .kind = giver->kind, .members = giver->members, .coolable_parts = giver->coolable_parts, .bytes = bytes};
     struct placement_members members = {0};
     uint32_t size = work->goals->copies;
     for (uint32_t node; members.count < size && (node = best_newcomer(work, &piece, &members, size)) != 0;)
@@ -204,7 +206,7 @@ static bool refuses(const struct work *work, const struct placement_group *group
         *reason = PLACEMENT_NODE_DRAINS;
     else if (node->disk_is_full)
         *reason = PLACEMENT_DISK_FULL;
-    else if (!account_has_room(account_of(work, id), group->bytes, BRIM_PERCENT))
+    else if (!account_has_room(account_of(work, id), group, group->bytes, BRIM_PERCENT))
         *reason = PLACEMENT_NO_ROOM;
     else
         return false;

@@ -58,7 +58,8 @@ static uint32_t cramped_member(const struct work *work, const struct placement_g
 {
     for (uint32_t i = 0; i < keeper->members.count; i++) {
         const struct account *account = account_of(work, keeper->members.nodes[i]);
-        if (run_bytes > account->run_bytes && !account_has_room(account, run_bytes - account->run_bytes, BRIM_PERCENT))
+        if (run_bytes > account->run_bytes &&
+            !account_has_room(account, keeper, run_bytes - account->run_bytes, BRIM_PERCENT))
             return account->node->id;
     }
     return 0;
@@ -98,7 +99,7 @@ static void merge_run(struct work *work, const struct placement_group *first)
     }
     for (uint32_t i = 0; keeper != NULL && i < keeper->members.count; i++) { /* other runs must leave it that room */
         struct account *account = account_of(work, keeper->members.nodes[i]);
-        account->arriving_bytes += bytes - account->run_bytes;
+        account_receive(account, keeper, bytes - account->run_bytes);
     }
     for (const struct placement_group *at = first; at != NULL; at = next_in_run(work, at))
         standing_of(work, at)->taken = true;
@@ -145,7 +146,7 @@ static bool has_room_for(const struct work *work, const struct placement_group *
     for (uint32_t i = 0; i < receiver->members.count; i++) {
         const struct account *account = account_of(work, receiver->members.nodes[i]);
         if (!placement_holds(giver, account->node->id) &&
-            (!is_usable(account->node) || !account_has_room(account, giver->bytes, ROOMY_PERCENT)))
+            (!is_usable(account->node) || !account_has_room(account, giver, giver->bytes, ROOMY_PERCENT)))
             return false;
     }
     return true;

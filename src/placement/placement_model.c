@@ -90,6 +90,8 @@ static void apply_transfer(struct placement_cluster *cluster, struct placement_g
         if (placement_holds(receiver, node->id))
             node->used_bytes += bytes;
     }
+    if (receiver->bytes == 0)
+        receiver->coolable_parts = giver->coolable_parts;
     giver->bytes -= bytes;
     giver->load -= load;
     receiver->bytes += bytes;
@@ -264,7 +266,7 @@ static void print_reason(const struct placement_group *group, const struct place
     else
         snprintf(out, size,
                  ", because node %" PRIu32 " has no room for a copy of its %" PRIu64
-                 " MiB; raise --maxmemory or --memory-limit there, or free some memory or disk space",
+                 " MiB; give it more memory or disk space, or raise --maxmemory",
                  step->node, (group->bytes >> 20) + 1);
 }
 

@@ -283,6 +283,36 @@ static void a_full_disk_gets_nothing_and_gives_away_what_it_can(void **state)
     assert_int_equal(steps[0].action, PLACEMENT_REFUSE_MOVE);
 }
 
+/* Whether the fourth node, which has so much memory and disk, takes over the copy of 100 MiB of a drained one. */
+static bool takes_copy(uint16_t coolable_parts, uint64_t capacity_mib, uint64_t memory_mib, uint64_t disk_mib)
+{
+    found(3, 1, 1);
+    shard(1);
+    fill(&groups[1], 100 * MIB);
+    groups[1].coolable_parts = coolable_parts;
+    cluster.goals.split_bytes = 0;
+    add_nodes(1, 1, 1);
+    nodes[3].capacity_bytes = capacity_mib * MIB;
+    nodes[3].resident_bytes_max = memory_mib * MIB;
+    nodes[3].bytes_max = disk_mib * MIB;
+    nodes[0].draining = true;
+    settle();
+    return copies_on(4) == 1;
+}
+
+/* A node's capacity is that for the data which it has: its disk if it is empty, its memory if its values are small. */
+static void a_copy_must_fit_both_memory_and_disk(void **state)
+{
+    (void)state;
+    const uint16_t large_values = PLACEMENT_COOLABLE_PARTS / 10 * 9;
+    assert_false(takes_copy(0, 1000, 50, 1000));
+    assert_true(takes_copy(0, 1000, 200, 1000));
+    assert_true(takes_copy(large_values, 1000, 50, 1000));
+    assert_true(takes_copy(large_values, 50, 50, 1000));
+    assert_false(takes_copy(large_values, 90, 50, 90));
+    assert_false(takes_copy(large_values, 50, 0, 0));
+}
+
 static void dead_members_of_tended_groups_are_replaced(void **state)
 {
     (void)state;
@@ -483,6 +513,7 @@ int main(void)
         cmocka_unit_test(any_cluster_comes_to_rest),
         cmocka_unit_test(a_full_node_gives_copies_away),
         cmocka_unit_test(a_full_disk_gets_nothing_and_gives_away_what_it_can),
+        cmocka_unit_test(a_copy_must_fit_both_memory_and_disk),
         cmocka_unit_test(dead_members_of_tended_groups_are_replaced),
         cmocka_unit_test(one_busy_key_splits_nothing),
         cmocka_unit_test(the_rate_of_moves_is_limited),

@@ -13,7 +13,7 @@ static void enter_bytes(struct work *work, const struct placement_group *giver, 
 {
     for (struct account *at = work->accounts; at < work->accounts + work->cluster->node_count; at++) {
         bool gives = placement_holds(giver, at->node->id), receives = placement_has(to, at->node->id);
-        at->arriving_bytes += receives && !gives ? bytes : 0;
+        account_receive(at, giver, receives && !gives ? bytes : 0);
         at->leaving_bytes += gives && !receives ? bytes : 0;
     }
     uint32_t *left = is_quick(bytes) ? &work->quick_left : &work->moves_left;

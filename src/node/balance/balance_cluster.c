@@ -129,6 +129,10 @@ static struct placement_node describe_node(const struct node *node, uint32_t id)
         described.disk_is_full = figures->disk_is_full;
         described.disk_room_bytes = figures->disk_room_bytes;
     }
+    if (figures != NULL && member_level(node->members[0]) >= LEVEL_LARGE) { /* older nodes put something else there */
+        described.bytes_max = figures->bytes_max;
+        described.resident_bytes_max = figures->resident_bytes_max;
+    }
     return described;
 }
 
@@ -157,6 +161,7 @@ static void describe_group(const struct node *node, struct placement_cluster *cl
     balance_describe_transfer(node, &group);
     group.sheds &= group.transfer.number == 0;
     group.bytes = figures != NULL ? figures->bytes : 0;
+    group.coolable_parts = figures != NULL ? figures->coolable_parts : 0;
     group.load = figures != NULL ? figures->load : 0;
     group.held_back = figures != NULL && figures->held_back;
     group.has_busy_slot = figures != NULL && figures->has_busy_slot;

@@ -6,6 +6,8 @@
 #include "base/compare.h"
 #include "base/crc32c.h"
 #include "node/balance/balance_internal.h"
+#include "node/kernel/node_resident.h"
+#include "node/node_cache.h"
 #include "node/node_maxmemory.h"
 #include "service/commands.h"
 
@@ -65,6 +67,22 @@ static uint32_t per_second(uint64_t count, int64_t passed_ns)
     return rate < INT32_MAX ? (uint32_t)rate : INT32_MAX;
 }
 
+/* A node with a maxmemory or a policy keeps its keys to seven eighths of its limits (memory/node_memory.c). */
+static void add_limits(const struct node *node, const struct node_maxmemory *limit, struct node_figures *own)
+{
+    const struct node_cache_figures cache = node_cache_figures(node);
+    uint64_t eighths = limit->held != 0 ? 7 : 8;
+    if (cache.disk_bytes_max == 0)
+        return;
+    if (member_level(node->members[0]) < LEVEL_LARGE) { /* no group may use the disk yet */
+        own->capacity_bytes = smaller(own->capacity_bytes, cache.resident_bytes_max / 8 * eighths);
+        return;
+    }
+    own->resident_bytes_max = cache.resident_bytes_max / 8 * eighths;
+    own->bytes_max = smaller(cache.disk_bytes_max / 8 * eighths,
+                             limit->wanted != 0 ? limit->wanted + limit->uncounted : UINT64_MAX);
+}
+
 static struct node_figures own_figures(const struct node *node)
 {
     const struct node_options *options = node->options;
@@ -76,6 +94,7 @@ static struct node_figures own_figures(const struct node *node)
                                .capacity_bytes = for_keys != 0 ? for_keys + limit.uncounted : 0,
                                .used_bytes = node_data_bytes(node) - surplus.duplicate_bytes,
                                .split_capacity_bytes = surplus.budget_bytes + (limit.logical_max - limit.keys_max)};
+    add_limits(node, &limit, &own);
     for (uint32_t i = 0; i < node->suspended_count; i++)
         own.used_bytes += node->suspended[i].bytes;
     const char *zone = options->zone != NULL ? options->zone : "";
@@ -155,6 +174,8 @@ static bool append_member(struct buffer *out, struct member *member, int64_t pas
         row.sheds = shard != NULL && shard->sheds;
         row.leader = member->orderer;
         row.bytes = member->service->bytes_used(member->service_self);
+        row.coolable_parts =
+            (uint16_t)((row.bytes - member_resident_bytes(member)) * PLACEMENT_COOLABLE_PARTS / (row.bytes + 1));
         row.keys = member->service->item_count(member->service_self);
     }
     return (!leads && row.ops == 0 && !row.lags) || group_row_append(out, &row);

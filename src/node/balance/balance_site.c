@@ -9,6 +9,7 @@
  * another one up when the listed replicas have it, and the site's point no longer needs its copy. */
 #include "node/backup/standby_site.h"
 #include "node/balance/balance_internal.h"
+#include "node/memory_margin.h"
 #include "node/succession/succession.h"
 #include "service/directory/directory_shards.h"
 
@@ -147,6 +148,7 @@ static bool describe_nodes(struct node *node, struct placement_cluster *site)
         at.is_replica = false;
         at.draining = node_is_drained(node, at.id);
         at.capacity_bytes = node_site_capacity(node, at.id);
+        at.resident_bytes_max = memory_for_copies(memory_that_holds(at.resident_bytes_max));
         at.used_bytes = 0;
         site->nodes[count++] = at;
     }
@@ -167,6 +169,7 @@ static struct placement_group describe_shard(const struct node *node, const stru
                                     .first_slot = site->group_count,
                                     .end_slot = site->group_count + 1,
                                     .leader = node->options->id,
+                                    .coolable_parts = real->coolable_parts,
                                     .bytes = real->bytes};
     struct placement_members unlisted = {0};
     for (const struct placement_node *at = site->nodes; at < site->nodes + site->node_count; at++)

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/array.h"
+#include "base/compare.h"
 #include "base/crc32c.h"
 #include "base/sorted.h"
 #include "node/balance/balance_internal.h"
@@ -15,7 +16,10 @@ enum {
     ROW_HELD_BACK = 8,
     ROW_TROUBLE_SHIFT = 4,
     ROW_COMMANDS = 64, /* from LEVEL_COMMAND_RATES on: it has only the clients' commands per second, as `ops` */
+    ROW_COOLABLE_SHIFT = 7,
 };
+enum { LIMIT_UNIT = 64 << 10 };
+static_assert(PLACEMENT_COOLABLE_PARTS << ROW_COOLABLE_SHIFT == 1 << 16);
 
 /* ---- rows ---- */
 
@@ -29,7 +33,8 @@ static void node_row_store(uint8_t bytes[NODE_ROW_SIZE], const struct node_figur
     store_u64(bytes + 16, row->capacity_bytes);
     store_u64(bytes + 24, row->used_bytes);
     store_u64(bytes + 32, row->split_capacity_bytes);
-    store_u64(bytes + 40, 0); /* no reader looks at this */
+    store_u32(bytes + 40, (uint32_t)smaller(row->bytes_max / LIMIT_UNIT, UINT32_MAX));
+    store_u32(bytes + 44, (uint32_t)smaller(row->resident_bytes_max / LIMIT_UNIT, UINT32_MAX));
     memcpy(bytes + 48, row->zone, ZONE_SIZE);
 }
 
@@ -50,7 +55,9 @@ static struct node_figures node_row(const uint8_t *bytes)
                                .machine = load_u64(bytes + 8),
                                .capacity_bytes = load_u64(bytes + 16),
                                .used_bytes = load_u64(bytes + 24),
-                               .split_capacity_bytes = load_u64(bytes + 32)};
+                               .split_capacity_bytes = load_u64(bytes + 32),
+                               .bytes_max = (uint64_t)load_u32(bytes + 40) * LIMIT_UNIT,
+                               .resident_bytes_max = (uint64_t)load_u32(bytes + 44) * LIMIT_UNIT};
     memcpy(row.zone, bytes + 48, ZONE_SIZE - 1);
     return row;
 }
@@ -67,7 +74,8 @@ bool group_row_append(struct buffer *out, const struct group_figures *row)
     store_u16(bytes + 32, row->slots);
     store_u16(bytes + 34, (row->sheds ? ROW_SHEDS : 0) | (row->lags ? ROW_LAGS : 0) |
                               (row->has_busy_slot ? ROW_BUSY_SLOT : 0) | (row->held_back ? ROW_HELD_BACK : 0) |
-                              (uint16_t)(row->trouble << ROW_TROUBLE_SHIFT));
+                              (uint16_t)(row->trouble << ROW_TROUBLE_SHIFT) |
+                              (uint16_t)(row->coolable_parts << ROW_COOLABLE_SHIFT));
     return buffer_append(out, bytes, sizeof bytes);
 }
 
@@ -89,6 +97,7 @@ static struct group_figures group_row(const uint8_t *bytes)
                                   .keys = load_u64(bytes + 16),
                                   .ops = load_u32(bytes + 24),
                                   .load = load_u32(bytes + 28),
+                                  .coolable_parts = flags >> ROW_COOLABLE_SHIFT,
                                   .slots = load_u16(bytes + 32),
                                   .trouble = (flags >> ROW_TROUBLE_SHIFT & 3) % (PLACEMENT_LACKS_ROOM + 1),
                                   .held_back = (flags & ROW_HELD_BACK) != 0,
