@@ -71,6 +71,10 @@ struct figure_table {
     as_ms uptime_ms, clock_error_ms, writes_paused_ms; as_us last_fsync_us, max_fsync_us;
     as_bytes effective_maxmemory, service_bytes, key_bytes_max, full_client_memory_bytes;
     as_list suspended_groups, unproven_ids; as_total log_lines_dropped;
+    struct { /* only if the data may exceed the memory */
+        as_bytes bytes, in_memory_bytes, resident_bytes, resident_bytes_max, disk_bytes_max; as_truth disk_is_first;
+        as_total cold_reads, keys_read;
+    } data;
     struct {
         as_truth falseticker; as_us time_us, offset_us, offset_error_us, bound_us; as_ppb drift_ppb, drift_error_ppb;
         as_count compared, truechimers;
@@ -142,7 +146,7 @@ struct figure_table {
     as_count number; as_text news; as_ms time_ms;
     struct {
         as_us heartbeat_us, election_timeout_us, request_timeout_us; as_truth record;
-        as_bytes maxmemory, memory_limit_bytes;
+        as_bytes maxmemory, memory_limit_bytes, disk_limit_bytes;
         as_text zone, machine, tls_cluster, tls_cert_file, tls_key_file, service_directory;
     } settings;
 

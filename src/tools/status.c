@@ -4,6 +4,7 @@
  * says; suspicion is what the others think of it. */
 #include <inttypes.h>
 #include <limits.h>
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -153,6 +154,42 @@ static void print_replicas(const struct cluster *cluster)
             printf("is at most %.1f s behind (group %s, fed by node %" PRIu32 ")\n", (double)tenths / 10,
                    shown(group, .name), figure_id(group, .source));
     }
+}
+
+/* One read can fetch several blocks, and updates fetch values too, so the quotient may exceed 1. */
+static struct phrase cold_share_of(const json_t *node)
+{
+    double reads = figure(node, .data.keys_read);
+    return reads > 0 ? phrase_of("%.0f%%", 100 * fmin(figure(node, .data.cold_reads) / reads, 1)) : phrase_of("-");
+}
+
+static void print_data(const struct cluster *cluster)
+{
+    struct table table = {.alignment = ""};
+    bool any = false;
+    table_row(&table, "NODE\tDATA\tIN MEMORY\tMUST STAY THERE\tDISK ALLOWS\tCOLD READS\tFULL AT");
+    FOR_EACH (node, cluster->nodes) {
+        if (!data_exceeds_memory(node))
+            continue;
+        any = true;
+        bool by_maxmemory = figure_holds(node, .effective_maxmemory);
+        double keys_max = by_maxmemory ? figure(node, .effective_maxmemory) : figure(node, .key_bytes_max);
+        table_row(&table, "%" PRIu32 "\t%s\t%s\t%s of %s\t%s\t%s\t%s (%s)", figure_id(node, .node),
+                  amount_of_bytes(figure(node, .data.bytes)).text,
+                  amount_of_bytes(figure(node, .data.in_memory_bytes)).text,
+                  amount_of_bytes(figure(node, .data.resident_bytes)).text,
+                  amount_of_bytes(figure(node, .data.resident_bytes_max)).text,
+                  amount_of_bytes(figure(node, .data.disk_bytes_max)).text, cold_share_of(node).text,
+                  amount_of_bytes(keys_max + figure(node, .service_bytes)).text,
+                  by_maxmemory                              ? "maxmemory"
+                  : figure_holds(node, .data.disk_is_first) ? "disk"
+                                                            : "memory");
+    }
+    if (any) {
+        putchar('\n');
+        table_write(&table, false, stdout);
+    }
+    table_clear(&table);
 }
 
 static void print_builds(const struct cluster *cluster)
@@ -362,6 +399,7 @@ static void add_answer(json_t *object, const struct cluster *cluster, const json
     figure_set(object, .transactions, transactions_json(node));
     figure_set(object, .clock_error_ms, json_integer(clock_error_ms_of(node)));
     figure_set(object, .clock, json_incref(figure_at(node, .clock)));
+    figure_set(object, .data, json_incref(figure_at(node, .data)));
     figure_set(object, .fronts, json_incref(figure_at(node, .fronts)));
     figure_set(object, .routes, json_incref(figure_at(node, .routes)));
     json_object_set_new(object, "troubles", troubles_of(node));
@@ -540,6 +578,7 @@ static void print_cluster(const struct cluster *cluster)
 {
     print_table(cluster);
     shard_rows_print(stdout, cluster->shards, SHARD_ROWS_MAX);
+    print_data(cluster);
     print_replicas(cluster);
     site_lacks_print(stdout, cluster->nodes);
     print_builds(cluster);

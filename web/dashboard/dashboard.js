@@ -3,6 +3,7 @@
 const INTERVAL_MS = 1000;
 const PATIENCE_MS = 10000;
 const TREND_POINTS = 120;
+const COLD_LOOKS = 10;
 const CHANGES_MAX = 6;
 const LABELS_MAX = 32;
 const KEY_CHARACTERS_MAX = 64;
@@ -79,6 +80,13 @@ function table(rows, whenEmpty, columns) {
   return element("table", {}, line("th", Object.keys(columns)), ...rows.map((row) => line("td", cellsOf(row))));
 }
 
+function factList(facts) {
+  const fact = ([name, value]) => element("div", {}, element("dt", {}, name), element("dd", {}, value));
+  return element("dl", {}, ...Object.entries(facts).map(fact));
+}
+
+const fillMeter = (value, max) => element("meter", { max, low: 0.7 * max, high: 0.8 * max, optimum: 0, value });
+
 const trends = new Map();
 
 function trend(member, field, title, format) {
@@ -93,18 +101,44 @@ function trend(member, field, title, format) {
   return element("div", {}, element("small", {}, title), element("b", {}, format(member[field])), chart);
 }
 
+const readCounts = new Map();
+
+// Over the last few looks. One read can fetch several blocks, and updates fetch values too.
+function coldShare({ node, data }) {
+  const counts = [...(readCounts.get(node) ?? []), data].slice(-COLD_LOOKS);
+  readCounts.set(node, counts);
+  const reads = data.keys_read - counts[0].keys_read;
+  const cold = data.cold_reads - counts[0].cold_reads;
+  return reads > 0 && cold >= 0 ? `${Math.round(100 * Math.min(cold / reads, 1))}%` : "–";
+}
+
+// Only a node whose data exceeds its memory has these figures.
+function dataFigures(member) {
+  const { data } = member;
+  if (!data) return [];
+  const limit = (title, used, most) => [
+    element("small", {}, title),
+    fillMeter(used, most),
+    element("span", {}, `${bytes(used)} of ${bytes(most)}`),
+  ];
+  const disk = limit("disk budget", data.bytes, data.disk_bytes_max);
+  const memory = limit("must stay in memory", data.resident_bytes, data.resident_bytes_max);
+  const cache = factList({ "data in memory": bytes(data.in_memory_bytes), "cold reads": coldShare(member) });
+  return [element("div", { className: "limits" }, ...disk, ...memory), cache];
+}
+
 function memberFigures(member) {
-  const facts = Object.entries({
+  const facts = factList({
     clients: count(member.clients),
     "worst write": duration(member.write_worst_us),
     memory: bytes(member.memory_bytes),
     "disk free": bytes(member.free_bytes),
     "up for": age(member.uptime_ms / 1000),
     version: member.version,
-  }).map(([name, value]) => element("div", {}, element("dt", {}, name), element("dd", {}, value)));
+  });
   const commands = trend(member, "commands_per_s", "commands a second", count);
   const writes = trend(member, "write_usual_us", "durable write", duration);
-  return [element("div", { className: "trends" }, commands, writes), element("dl", {}, ...facts)];
+  return [element("div", { className: "trends" }, commands, writes), facts, ...dataFigures(member)];
 }
 
 const ROLE_HINTS = {
@@ -223,7 +257,7 @@ function copyOn(node, { members, moving, leader, replicas, unfit }, isUp) {
 function nodeRow(shards, { node, zone, state, drain, bytes: used, capacity }) {
   const name = element("span", {}, element("b", {}, `node ${node}`), " ", element("small", {}, zone));
   name.append(" ", drainPill({ drain }));
-  const meter = element("meter", { max: capacity, low: 0.7 * capacity, high: 0.8 * capacity, optimum: 0, value: used });
+  const meter = fillMeter(used, capacity);
   const memory = element("span", {}, meter, " ", element("small", {}, `${bytes(used)} of ${bytes(capacity)}`));
   const copies = strip(shards, (shard) => copyOn(node, shard, state === "up"));
   if (state !== "up") copies.classList.add("absent");

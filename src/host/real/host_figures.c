@@ -47,6 +47,7 @@ static void print_setup(const struct real_host *host, struct buffer *out)
     figure_put(out, .settings.record, host->record.file >= 0);
     figure_put(out, .settings.maxmemory, host->options.memory_bytes_max);
     figure_put(out, .settings.memory_limit_bytes, assumed != 0 && (assumed < memory || memory == 0) ? assumed : memory);
+    figure_put(out, .settings.disk_limit_bytes, host->options.disk_limit);
     figure_put(out, .settings.zone, host->options.zone);
     figure_put(out, .settings.machine, host->options.machine);
     figure_put(out, .settings.tls_cluster,

@@ -58,6 +58,8 @@ static void add_member(json_t *rows, const json_t *node, const json_t *balancer)
         {},
     };
     json_t *row = add_row(rows, node, picks);
+    if (data_exceeds_memory(node))
+        figure_set(row, .data, json_incref(figure_at(node, .data)));
     figure_set(row, .role, printable_text(role_of(node)));
     json_object_set_new(row, "up", json_boolean(survey_finds_up(node)));
     figure_set(

@@ -43,4 +43,10 @@ static inline bool holds_data(const json_t *node)
     return survey_answered(node) && !figure_holds(node, .gateway);
 }
 
+/* Otherwise nobody needs to be told where its data is. */
+static inline bool data_exceeds_memory(const json_t *node)
+{
+    return figure(node, .data.bytes) > figure(node, .data.resident_bytes_max);
+}
+
 #endif

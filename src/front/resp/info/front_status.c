@@ -132,11 +132,11 @@ static void service_json(const struct node_shares *shares, struct buffer *out)
             }
 }
 
-/* In the bytes that the group reports, for that share of the memory. */
-static uint64_t logical_max(const struct node_shares *shares, uint64_t share)
+/* In the bytes that the group reports, for those shares of the memory and the disk. */
+static uint64_t logical_max(const struct node_shares *shares, uint64_t share, uint64_t disk_bytes)
 {
     uint64_t resident = shares->resident_bytes, logical = resident + shares->coolable_bytes;
-    return shares->disk_bytes != 0 ? logical_capacity(share, shares->disk_bytes, logical, resident) : share;
+    return shares->disk_bytes != 0 ? logical_capacity(share, disk_bytes, logical, resident) : share;
 }
 
 static void shares_json(const struct front *front, uint32_t group, struct buffer *out)
@@ -144,8 +144,9 @@ static void shares_json(const struct front *front, uint32_t group, struct buffer
     struct node_shares shares = node_shares(front->node, group);
     if (shares.group_bytes == 0)
         return;
-    figure_put(out, .bytes_max, logical_max(&shares, shares.group_bytes));
-    figure_put(out, .own_bytes_max, logical_max(&shares, shares.own_bytes));
+    figure_put(out, .bytes_max, logical_max(&shares, shares.group_bytes, shares.disk_bytes));
+    figure_put(out, .own_bytes_max,
+               logical_max(&shares, shares.own_bytes, larger(shares.own_disk_bytes, shares.disk_bytes)));
     if (shares.disk_bytes != 0) {
         figure_put(out, .resident_bytes, shares.resident_bytes);
         figure_put(out, .disk_bytes_max, shares.disk_bytes);
@@ -357,6 +358,24 @@ static void refusals_json(const struct front *front, struct buffer *out)
         figure_put(out, .full_client_memory_bytes, front->reserve.limit);
 }
 
+static void data_json(const struct front *front, struct buffer *out)
+{
+    const struct node_cache_figures cache = node_cache_figures(front->node);
+    struct service_figures figures;
+    if (cache.disk_bytes_max == 0 || !front_service_figures(front, &figures))
+        return;
+    FIGURES_IN (out, .data) {
+        figure_put(out, .data.bytes, node_data_bytes(front->node));
+        figure_put(out, .data.in_memory_bytes, cache.heap_bytes);
+        figure_put(out, .data.resident_bytes, cache.resident_bytes);
+        figure_put(out, .data.resident_bytes_max, cache.resident_bytes_max);
+        figure_put(out, .data.disk_bytes_max, cache.disk_bytes_max);
+        figure_put(out, .data.disk_is_first, cache.disk_is_first);
+        figure_put(out, .data.cold_reads, node_counters(front->node)->cold_reads);
+        figure_put(out, .data.keys_read, figures.hits + info_of(front)->figures_before.hits);
+    }
+}
+
 static void status_json(const struct front_call *call, struct buffer *out)
 {
     struct front *front = call->front;
@@ -367,6 +386,7 @@ static void status_json(const struct front_call *call, struct buffer *out)
     figure_put(out, .cluster, front->options.cluster_name);
     cluster_id_json(front, out);
     refusals_json(front, out);
+    data_json(front, out);
     suspended_json(front, out);
     front_print_intents(front, out);
     front_print_replica(front, node_id(front->node), out);
