@@ -11,6 +11,7 @@
 #include "host/real/host_internal.h"
 #include "host/real/process.h"
 #include "node/capabilities.h"
+#include "node/node_cache.h"
 #include "node/node_clocks.h"
 #include "node/node_maxmemory.h"
 
@@ -174,9 +175,11 @@ static void tell_maxmemory(struct real_host *host)
     struct node_maxmemory limit = node_maxmemory(host->node);
     if (limit.held < limit.wanted && limit.wanted != host->maxmemory_told)
         report(&host->report, REPORT_WARNING,
-               "maxmemory is %" PRIu64 " bytes in effect, not %" PRIu64 ": node %" PRIu32 " has too little memory for "
-               "more. Lower maxmemory, or give the node more memory (--memory-limit, or the limit of its container)",
-               limit.held, limit.wanted, host->options.id);
+               "maxmemory is %" PRIu64 " bytes in effect, not %" PRIu64 ": node %" PRIu32 " has no room for more. "
+               "Lower maxmemory, or give the node more %s",
+               limit.held, limit.wanted, host->options.id,
+               node_cache_figures(host->node).disk_is_first ? "disk space (--disk-limit, or a larger file system)"
+                                                            : "memory (--memory-limit, or the limit of its container)");
     host->maxmemory_told = limit.wanted;
 }
 

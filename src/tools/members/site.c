@@ -164,13 +164,14 @@ static bool check_maxmemory(struct pursuit *pursuit, const struct switch_wish *w
                     node->seat.node);
         double limit = figure(status, .effective_maxmemory), used = figure(status, .info.used_memory_dataset);
         used -= figure_holds(status, .service_bytes) ? figure(status, .service_bytes) : 0;
+        const char *cap = figure_holds(status, .data.disk_is_first) ? "disk space" : "--memory-limit";
         json_decref(status);
         if (limit > 0 && used > excess_max * limit)
             return pursuit_fail(pursuit,
                                 "node %u holds %.0f bytes of data, but its effective maxmemory is %.0f, so as a voter "
-                                "it would evict keys or refuse writes; raise its maxmemory, or its --memory-limit if "
+                                "it would evict keys or refuse writes; raise its maxmemory, or its %s if "
                                 "that caps it\nNothing was changed.",
-                                node->seat.node, used, limit);
+                                node->seat.node, used, limit, cap);
     }
     return true;
 }

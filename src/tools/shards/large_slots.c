@@ -97,8 +97,8 @@ void large_slots_print(FILE *out, const json_t *slots)
         fprintf(out, "Further slots that are too large: %zu\n", count - LINES_MAX);
     if (count > 0)
         fprintf(out,
-                "A slot is in both shards while it moves, so %s. Free some memory, raise the nodes' memory limit, or "
-                "let more nodes join.\n",
+                "A slot is in both shards while it moves, so %s. Delete keys, give the nodes more memory or disk "
+                "space, or let more nodes join.\n",
                 large_slots_stop_split(slots) ? "the first split is refused"
                                               : "such a one stays where it is unless its new nodes have room");
 }

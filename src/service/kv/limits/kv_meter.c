@@ -73,7 +73,8 @@ static bool stop_for_memory(struct kv *kv, uint64_t needed_bytes, bool grows)
     struct text text = text_begin(error, sizeof error);
     text_add(&text, "OOM command not allowed: it needs more than the ");
     text_add_u64(&text, kv->memory.bound);
-    text_add(&text, " bytes that the nodes' memory allows for this group; ");
+    text_add(&text, kv->memory.disk != 0 ? " bytes of memory for keys and small values; "
+                                         : " bytes that the nodes' memory allows for this group; ");
     bool explains = kv->level == 0 || kv->level >= LEVEL_SHARDS;
     uint32_t node = explains ? kv_bound_limiting_node(kv, needed_bytes) : 0;
     if (node != 0) {
@@ -105,7 +106,7 @@ static bool stop_for_disk(struct kv *kv)
     text_add(&text, "OOM command not allowed: it needs more than the ");
     text_add_u64(&text, kv->memory.disk);
     text_add(&text, " bytes of data that the nodes' disks allow for this group; delete keys, or give the nodes more "
-                    "disk space");
+                    "disk space (see --disk-limit)");
     return kv_meter_refuse(kv, error);
 }
 
