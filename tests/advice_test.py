@@ -763,7 +763,7 @@ def a_node_joins_with_the_options_of_a_cache(site):
 
 
 def reach_memory_limit(site):
-    one, = site.start(1, memory_limit="64mb")
+    one, = site.start(1, memory_limit="64mb", disk_limit="1mb")
     keys = iter(range(10**6))
     until("memory is full", lambda: "OOM" in str(ask(one.port, "SETRANGE", str(next(keys)), "300000", "x")), PATIENCE_S)
 
@@ -800,6 +800,30 @@ def a_cache_reaches_the_memory_limit(site):
     until("keys are evicted", lambda: "evicted_keys:0" not in str(ask(site[1].port, "INFO", "stats")), PATIENCE_S)
     until("nothing is wrong", lambda: not site.findings(), PATIENCE_S)
     site.store()  # a cache may lose any key
+
+
+def fill_disk_budget(site, share):
+    """The budget is 48 MiB."""
+    one, = site.start(1, memory_limit="64mb", log_size="16mb", disk_limit="256mb")
+    keys = iter(range(10**6))
+
+    def is_filled():
+        replies = talk(one.port, *[("SETRANGE", str(next(keys)), "50000", "x") for _ in range(10)])
+        return "disk space" in str(replies) or one.status()["data"]["bytes"] > share * (48 << 20)
+    while not is_filled():
+        pass
+
+
+@case
+def the_disk_budget_is_nearly_used(site):
+    fill_disk_budget(site, 0.92)
+    site.follow("disk-budget-nearly-full", "must stay")
+
+
+@case
+def the_disk_budget_is_used(site):
+    fill_disk_budget(site, 2)
+    site.follow("disk-budget-full", "must stay")
 
 
 def fill_names(site, **options):

@@ -3,10 +3,13 @@
 """A real node holds more data than it has memory, in two groups that share its disk, until that is full."""
 import glob
 import os
+import re
+import subprocess
 import tempfile
 
 from gateway_cluster import Process
 from support.ports import free_ports
+from support.program import PROGRAM
 from support.resp import Client
 from support.waiting import until
 
@@ -29,6 +32,10 @@ def fill(client, form, most_bytes):
     return None
 
 
+def lockstep(port, subcommand):
+    return subprocess.run([PROGRAM, subcommand, "-p", str(port)], text=True, stdout=subprocess.PIPE, check=False).stdout
+
+
 def check_cache(client, data):
     assert client("CONFIG SET maxmemory-policy allkeys-lru") == "OK"
     until("the disk is withdrawn", lambda: figure(client, "dataset_disk_max") == 0)
@@ -40,9 +47,11 @@ def check_cache(client, data):
     assert not glob.glob(os.path.join(data, "values-*"))
 
 
-def check_full_disk(client):
+def check_full_disk(client, port):
+    assert "COLD READS" not in lockstep(port, "status")
     assert client("GROUP.CREATE other PROTOCOL raft PREFIX other:") == "OK"
     assert fill(client, "RPUSH other:list {1}", BUDGET // 2) is None
+    assert not re.search("memory|budget", lockstep(port, "doctor"))
     assert "give the nodes more disk space" in fill(client, "SET key:{} {}", BUDGET)
     assert 0.95 * BUDGET < figure(client, "used_memory_dataset") < 1.05 * BUDGET
     assert figure(client, "dataset_resident") < BUDGET // 50
@@ -50,6 +59,8 @@ def check_full_disk(client):
 
     assert "ask for less at once" in str(client("LRANGE other:list 0 -1"))
     assert client("LRANGE other:list 2000 2001", "GET key:1") == [[VALUE] * 2, VALUE]
+    assert re.search(r"of 1\d\d MiB +320 MiB +\d+% +320 MiB \(disk\)", lockstep(port, "status"))
+    assert "disk-budget-full: node 1 has room for 320 MiB" in lockstep(port, "doctor")
     assert "set maxmemory too" in str(client("CONFIG SET maxmemory-policy allkeys-lru"))
 
     assert client("DEL other:list") == 1
@@ -80,7 +91,7 @@ def main():
             until("the node takes writes", lambda: Client(port)("SET up 1") == "OK", despite=(OSError,))
             client = Client(port)
             check_cache(client, data)
-            check_full_disk(client)
+            check_full_disk(client, port)
             check_eviction(client)
             print("peak:", peak_bytes(server) // MIB, "MiB")
             assert peak_bytes(server) <= MEMORY

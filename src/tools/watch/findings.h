@@ -24,6 +24,7 @@
     X(NO_READ, "no-read", "critical")                                                                                  \
     X(PAUSED, "paused", "critical")                                                                                    \
     X(MEMORY_FULL, "memory-full", "critical")                                                                          \
+    X(DISK_BUDGET_FULL, "disk-budget-full", "critical")                                                                \
     X(WRONG_ANSWERS, "wrong-answers", "critical")                                                                      \
     X(DATA_DIFFERS, "data-differs", "critical")                                                                        \
     X(IN_DOUBT, "in-doubt", "critical")                                                                                \
@@ -54,6 +55,7 @@
     X(MAXMEMORY_DIFFERS, "maxmemory-differs", "warning")                                                               \
     X(OPTIONS_IGNORED, "options-ignored", "warning")                                                                   \
     X(MEMORY_NEARLY_FULL, "memory-nearly-full", "warning")                                                             \
+    X(DISK_BUDGET_NEARLY_FULL, "disk-budget-nearly-full", "warning")                                                   \
     X(MQTT_BACKLOG, "mqtt-backlog", "warning")                                                                         \
     X(LARGE_PREFIX, "large-prefix", "warning")                                                                         \
     X(MAXCLIENTS, "maxclients-nearly-used", "warning")                                                                 \

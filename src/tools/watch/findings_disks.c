@@ -74,7 +74,9 @@ static json_t *finding_of_room(const struct exam *exam, const json_t *node, uint
     const char *directory = figure_text(disk, .path);
     double free_bytes = figure(disk, .free_bytes), bytes = figure(disk, .bytes);
     double little_bytes = fmin(bytes * ROOM_LITTLE_PERCENT / 100, ROOM_AMPLE_GIB * 0x1p30);
-    bool for_checkpoint = !(free_bytes < figure(node, .info.used_memory_dataset));
+    double checkpoint_bytes = data_exceeds_memory(node) ? figure(node, .data.in_memory_bytes) /* no cold values */
+                                                        : figure(node, .info.used_memory_dataset);
+    bool for_checkpoint = !(free_bytes < checkpoint_bytes);
     if (disk_is_full(node))
         return finding_add(exam, FINDING_FULL_DIRECTORY, id,
                            "node %u refuses writes: there is no room in %.300s (%s free)\n"

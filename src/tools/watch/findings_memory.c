@@ -1,4 +1,7 @@
-/* Findings about memory (findings.h): whether the keys, the name service or the broker is full, and of what. */
+/* Findings about memory (findings.h): whether the keys, the name service or the broker is full, and of what.
+ *
+ * Where a node has a disk for its data, keys have two limits (node/node_cache.h). All of them must fit the disk's
+ * budget, and their resident part the memory. The node tells at how much data the first of these is met. */
 #include <math.h>
 #include <string.h>
 
@@ -8,6 +11,7 @@
 #include "tools/watch/tally.h"
 #include "host/real/host.h"
 #include "node/memory_margin.h"
+#include "node/node_cache.h"
 #include "service/broker/broker.h"
 #include "service/names/names.h"
 
@@ -43,37 +47,65 @@ static double keys_of(const json_t *node)
     return figure(node, .info.used_memory_dataset) - figure_or(node, .service_bytes, 0);
 }
 
+static bool has_disk(const json_t *node)
+{
+    return figure_at(node, .data) != NULL;
+}
+
+static double resident_keys_of(const json_t *node)
+{
+    return has_disk(node) ? figure(node, .data.resident_bytes) - figure_or(node, .service_bytes, 0) : keys_of(node);
+}
+
 static bool runs_service(const json_t *group)
 {
     const char *service = figure_text(group, .service);
     return strcmp(service, NAMES_SERVICE) == 0 || strcmp(service, BROKER_SERVICE) == 0;
 }
 
-/* What the memory for data leaves to the keys. */
+/* What the memory for data and the disk leave to keys like the present ones. */
 static double room_for_keys(const json_t *node)
 {
     return figure_or(node, .key_bytes_max, DATA_SHARE * memory_of(node));
 }
 
+static double memory_for_keys(const json_t *node)
+{
+    return has_disk(node) ? figure(node, .data.resident_bytes_max) - figure_or(node, .service_bytes, 0)
+                          : fmin(apply(memory_for_data, memory_of(node)), room_for_keys(node));
+}
+
+static double disk_for_keys(const json_t *node)
+{
+    return figure(node, .data.disk_bytes_max) - figure_or(node, .service_bytes, 0);
+}
+
+static enum finding finding_of_limit(bool by_disk, bool full)
+{
+    if (by_disk)
+        return full ? FINDING_DISK_BUDGET_FULL : FINDING_DISK_BUDGET_NEARLY_FULL;
+    return full ? FINDING_MEMORY_FULL : FINDING_MEMORY_NEARLY_FULL;
+}
+
 /* ---- keys ---- */
 
-/* The highest maxmemory that fits every node. */
-static double safe_maxmemory(const json_t *nodes)
+/* The highest maxmemory that fits every node, or even its memory alone. */
+static double safe_maxmemory(const json_t *nodes, bool in_memory)
 {
     double room = INFINITY;
     FOR_EACH (node, nodes)
         if (holds_data(node))
-            room = fmin(room, fmin(apply(memory_for_data, memory_of(node)), room_for_keys(node)));
+            room = fmin(room, has_disk(node) && !in_memory ? room_for_keys(node) : memory_for_keys(node));
     return SAFE_SHARE * (room / DATA_SHARE);
 }
 
 /* With shards, or with groups on some of the nodes, they hold different amounts. */
-static double most_data(const json_t *nodes)
+static double most_of(const json_t *nodes, double (*bytes_of)(const json_t *node))
 {
     double bytes = 0;
     FOR_EACH (node, nodes)
         if (holds_data(node))
-            bytes = fmax(bytes, keys_of(node));
+            bytes = fmax(bytes, bytes_of(node));
     return bytes;
 }
 
@@ -84,18 +116,38 @@ static void set_maxmemory_everywhere(struct advice advice, double bytes)
             step_set(advice, node, "maxmemory", as_megabytes(bytes).text);
 }
 
-static void look_at_memory_limit(const struct exam *exam, const json_t *node, uint32_t id)
+static bool maxmemory_is_out_of_reach(const json_t *node)
+{
+    double limit = figure(node, .info.maxmemory);
+    return limit > memory_of(node) && !(has_disk(node) && limit <= room_for_keys(node));
+}
+
+static json_t *add_maxmemory_above_limit(const struct exam *exam, const json_t *node, uint32_t id)
 {
     double limit = figure(node, .info.maxmemory), memory = memory_of(node);
-    if (!(limit > memory || (limit == 0 && figure(node, .info.used_memory_rss) > FINDING_NEARLY * memory)))
+    bool by_disk = figure_holds(node, .data.disk_is_first);
+    if (limit > 0 && has_disk(node))
+        return finding_add(exam, FINDING_MAXMEMORY_ABOVE_LIMIT, id,
+                           "maxmemory of node %u is %s, but its %s has room for only about %s of such data\n"
+                           "Lower maxmemory to less than that, or give the node more %s.",
+                           id, amount_of_bytes(limit).text, by_disk ? "disk" : "memory",
+                           amount_of_bytes(room_for_keys(node)).text, by_disk ? "disk space" : "memory");
+    return finding_add(exam, FINDING_MAXMEMORY_ABOVE_LIMIT, id,
+                       "maxmemory of node %u is %s, but its machine, container or --memory-limit allows the whole "
+                       "process only %s\nLower maxmemory to less than %s, or give the node more memory.",
+                       id, limit > 0 ? amount_of_bytes(limit).text : "not set", amount_of_bytes(memory).text,
+                       amount_of_bytes(apply(memory_for_data, memory)).text);
+}
+
+/* A node whose data exceeds its memory is meant to fill that with values. */
+static void look_at_memory_limit(const struct exam *exam, const json_t *node, uint32_t id)
+{
+    bool is_unchecked = figure(node, .info.maxmemory) == 0 && !data_exceeds_memory(node) &&
+                        figure(node, .info.used_memory_rss) > FINDING_NEARLY * memory_of(node);
+    if (!is_unchecked && !maxmemory_is_out_of_reach(node))
         return;
-    struct advice advice = {
-        exam, finding_add(exam, FINDING_MAXMEMORY_ABOVE_LIMIT, id,
-                          "maxmemory of node %u is %s, but its machine, container or --memory-limit allows the whole "
-                          "process only %s\nLower maxmemory to less than %s, or give the node more memory.",
-                          id, limit > 0 ? amount_of_bytes(limit).text : "not set", amount_of_bytes(memory).text,
-                          amount_of_bytes(apply(memory_for_data, memory)).text)};
-    double safe = safe_maxmemory(exam->nodes), held = most_data(exam->nodes);
+    struct advice advice = {exam, add_maxmemory_above_limit(exam, node, id)};
+    double safe = safe_maxmemory(exam->nodes, is_unchecked), held = most_of(exam->nodes, keys_of);
     if (held > safe)
         remedy_begin(advice, "If keys may be evicted, or writes refused, until %s of data have shrunk to %s",
                      amount_of_bytes(held).text, amount_of_bytes(safe).text);
@@ -104,7 +156,7 @@ static void look_at_memory_limit(const struct exam *exam, const json_t *node, ui
     set_maxmemory_everywhere(advice, safe);
 }
 
-/* Restarts the nodes with memory for so many bytes of keys and of the services. `maxmemory` may be NULL. */
+/* Restarts the nodes with memory for so many resident bytes of keys and of the services. `maxmemory` may be NULL. */
 static void remedy_more_memory(struct advice advice, double keys, double services, const char *maxmemory)
 {
     double memory = fmax(apply(memory_that_holds, ceil(keys / SAFE_SHARE * DATA_SHARE + services)), HOST_MEMORY_ENOUGH);
@@ -120,26 +172,66 @@ static void remedy_more_memory(struct advice advice, double keys, double service
     }
 }
 
-static void advise_on_memory(struct advice advice, const json_t *node)
+/* The space that the node's disk lacks for so many bytes of keys; 0 if it has none for them at all. */
+static double disk_lacking(const json_t *node, double keys)
+{
+    return fmax(NODE_DISK_BUDGET_PARTS * (keys / SAFE_SHARE * DATA_SHARE - disk_for_keys(node)), 0);
+}
+
+/* A node notices by itself that its file system has grown, so only --disk-limit needs a restart. Adds nothing, and
+ * returns false, if all disks have room for so many bytes of keys. */
+static bool remedy_more_disk(struct advice advice, double keys, bool sets_maxmemory)
+{
+    double most = 0;
+    FOR_EACH (node, advice.exam->nodes)
+        most = fmax(most, disk_lacking(node, keys));
+    if (most == 0)
+        return false;
+    remedy_begin(advice, "If all data must stay, first give each node up to %s more disk space",
+                 amount_of_bytes(most).text);
+    FOR_EACH (node, advice.exam->nodes) {
+        double limit = figure(node, .settings.disk_limit_bytes), lacking = disk_lacking(node, keys);
+        if (!(limit > 0 && lacking > 0))
+            continue;
+        step_restart(advice, node, SETTINGS("disk-limit", as_megabytes(limit + lacking).text));
+        step_lockstep(advice, "status --wait 10m");
+    }
+    if (sets_maxmemory)
+        set_maxmemory_everywhere(advice, keys);
+    step_lockstep(advice, "doctor --wait 1m");
+    return true;
+}
+
+static void advise_on_room(struct advice advice, const json_t *node)
 {
     const json_t *nodes = advice.exam->nodes;
-    double wanted = fmax(2 * most_data(nodes), 0x1p24);
-    if (wanted <= safe_maxmemory(nodes)) {
+    double wanted = fmax(2 * most_of(nodes, keys_of), 0x1p24), safe = safe_maxmemory(nodes, false);
+    bool is_set = figure_holds(node, .info.maxmemory);
+    if (wanted <= safe) {
         remedy_begin(advice, "If all data must stay");
         set_maxmemory_everywhere(advice, wanted);
-    } else {
-        remedy_more_memory(advice, wanted, figure_or(node, .service_bytes, 0), as_megabytes(wanted).text);
+    } else if (!figure_holds(node, .data.disk_is_first) || !remedy_more_disk(advice, wanted, is_set)) {
+        remedy_more_memory(advice, 2 * most_of(nodes, resident_keys_of), figure_or(node, .service_bytes, 0),
+                           is_set || !has_disk(node) ? as_megabytes(wanted).text : NULL);
     }
     remedy_begin(advice, "If the data is a cache, from which any key may be evicted");
+    bool limit_first = data_exceeds_memory(node); /* or the node refuses the policy */
+    if (!is_set && limit_first)
+        set_maxmemory_everywhere(advice, safe);
     step_set(advice, node, "maxmemory-policy", "allkeys-lru");
-    if (!figure_holds(node, .info.maxmemory))
-        set_maxmemory_everywhere(advice, safe_maxmemory(nodes));
+    if (!is_set && !limit_first)
+        set_maxmemory_everywhere(advice, safe);
 }
 
 static bool is_at_limit(const json_t *group, double part)
 {
     double bytes = figure(group, .bytes), most = figure(group, .bytes_max);
     return bytes > part * most || (figure_holds(group, .refuses_writes) && bytes > most / 2);
+}
+
+static bool is_bound_by_disk(const json_t *group)
+{
+    return figure(group, .bytes_max) >= figure(group, .disk_bytes_max);
 }
 
 /* Is the group full at a limit or cap of this node, although another member allows more? */
@@ -188,7 +280,7 @@ static bool has_refusing_keys(const json_t *node)
 
 static bool has_maxmemory(const json_t *node)
 {
-    return figure(node, .info.maxmemory) > 0 && !(figure(node, .info.maxmemory) > memory_of(node));
+    return figure(node, .info.maxmemory) > 0 && !maxmemory_is_out_of_reach(node);
 }
 
 static bool evicts_keys(const json_t *node)
@@ -210,21 +302,72 @@ static bool is_full_of_keys(const json_t *node)
     return figure_holds(node, .memory_full) || (!evicts_keys(node) && keys_of(node) > part * limit_of_keys(node));
 }
 
+/* A group uses the disk only if all of its members can. */
+static bool keys_use_disk(const json_t *node)
+{
+    FOR_EACH (own, figure_list(node, .groups))
+        if (figure_holds(own, .disk_bytes_max) && figure_holds(own, .items))
+            return has_disk(node);
+    return false;
+}
+
+/* What sets the node's room for keys, and how far away the other limit is. */
+static struct phrase cause_of_room(const json_t *node)
+{
+    double resident = resident_keys_of(node), memory = memory_for_keys(node);
+    if (figure_holds(node, .data.disk_is_first))
+        return phrase_of("the budget of its disk, which is met first: keys and small values take only %s of its %s of "
+                         "memory for data",
+                         amount_of_bytes(resident).text, amount_of_bytes(memory).text);
+    if (!keys_use_disk(node))
+        return phrase_of("its memory for data%s", services_beside_keys(node).text);
+    return phrase_of("its memory for data%s, which is met first: keys and small values must stay there and take %s of "
+                     "%s, while its disk would allow %s",
+                     services_beside_keys(node).text, amount_of_bytes(resident).text, amount_of_bytes(memory).text,
+                     amount_of_bytes(disk_for_keys(node)).text);
+}
+
+static const char *how_to_get_room(const json_t *node)
+{
+    if (figure_holds(node, .data.disk_is_first))
+        return figure_holds(node, .settings.disk_limit_bytes) ? "Raise --disk-limit" : "Give the node more disk space";
+    bool lacks_disk = !has_disk(node) && figure_at(node, .settings.disk_limit_bytes) != NULL;
+    return lacks_disk && !figure_holds(node, .disk.in_memory)
+               ? "Give the node more memory, or enough disk space to keep large values there (see --disk-limit)"
+               : "Give the node more memory";
+}
+
+/* True if the node is full far below its limits, because its values do not leave the memory fast enough. */
+static bool look_at_cooling(const struct exam *exam, const json_t *node, uint32_t id)
+{
+    if (!figure_holds(node, .memory_full) || !(keys_of(node) < FINDING_NEARLY * limit_of_keys(node)) ||
+        !(figure(node, .data.in_memory_bytes) > figure(node, .data.resident_bytes_max)) || !data_exceeds_memory(node))
+        return false;
+    json_t *finding = finding_add(exam, FINDING_MEMORY_FULL, id,
+                                  "node %u cannot move values from its memory to its disk fast enough: its writes get "
+                                  "OOM\nSee whether that disk is full or slow. The node goes on by itself once it has "
+                                  "caught up.",
+                                  id);
+    remedy_move((struct advice){exam, finding}, node, "If the disk stays too slow");
+    return true;
+}
+
 static void look_at_memory_used(const struct exam *exam, const json_t *node, uint32_t id)
 {
+    if (look_at_cooling(exam, node, id))
+        return;
     double limit = limit_of_keys(node);
     bool full = is_full_of_keys(node), by_maxmemory = has_maxmemory(node) && limit >= figure(node, .info.maxmemory);
     if (!full && (evicts_keys(node) || !(keys_of(node) > FINDING_NEARLY * limit)))
         return;
     json_t *finding =
-        finding_add(exam, full ? FINDING_MEMORY_FULL : FINDING_MEMORY_NEARLY_FULL, id,
-                    "node %u has room for %s of Redis keys (%s%s), holds %s, and evicts nothing: %s writes get OOM%s\n"
+        finding_add(exam, finding_of_limit(!by_maxmemory && figure_holds(node, .data.disk_is_first), full), id,
+                    "node %u has room for %s of Redis keys (%s), holds %s, and evicts nothing: %s writes get OOM%s\n"
                     "%s, delete keys, or choose a maxmemory-policy.",
-                    id, amount_of_bytes(limit).text, by_maxmemory ? "maxmemory" : "its memory for data",
-                    by_maxmemory ? "" : services_beside_keys(node).text, amount_of_bytes(keys_of(node)).text,
-                    full ? "its" : "at the limit", groups_held_back(exam->nodes, node).text,
-                    by_maxmemory ? "Raise maxmemory" : "Give the node more memory");
-    advise_on_memory((struct advice){exam, finding}, node);
+                    id, amount_of_bytes(limit).text, by_maxmemory ? "maxmemory" : cause_of_room(node).text,
+                    amount_of_bytes(keys_of(node)).text, full ? "its" : "at the limit",
+                    groups_held_back(exam->nodes, node).text, by_maxmemory ? "Raise maxmemory" : how_to_get_room(node));
+    advise_on_room((struct advice){exam, finding}, node);
 }
 
 static void look_at_memory_of_others(const struct exam *exam, const json_t *node, uint32_t id)
@@ -275,15 +418,16 @@ static void add_limit_of_down(const struct exam *exam, const json_t *groups)
             full = true, first = group;
     json_t *down = down_and_limiting(exam->nodes, first);
     uint32_t id = id_in(json_array_get(down, 0));
+    const char *lacking = is_bound_by_disk(first) ? "disk space" : "memory";
     struct advice advice = {
-        exam,
-        finding_add(exam, full ? FINDING_MEMORY_FULL : FINDING_MEMORY_NEARLY_FULL, id,
-                    "the memory of node %s still limits %s although that node is down: %s holds %s of at most "
-                    "%s, and writes beyond that get OOM\n"
-                    "Start the node with more memory, replace or remove it, or delete keys.",
-                    tally_ids(down, " or ").text, tally_groups(groups).text, figure_text(first, .name),
-                    amount_of_bytes(figure(first, .bytes)).text, amount_of_bytes(figure(first, .bytes_max)).text)};
-    remedy_begin(advice, "When you have given %s more memory", tally_nodes(down).text);
+        exam, finding_add(exam, finding_of_limit(is_bound_by_disk(first), full), id,
+                          "the %s of node %s still limits %s although that node is down: %s holds %s of at most "
+                          "%s, and writes beyond that get OOM\n"
+                          "Start the node with more %s, replace or remove it, or delete keys.",
+                          lacking, tally_ids(down, " or ").text, tally_groups(groups).text, figure_text(first, .name),
+                          amount_of_bytes(figure(first, .bytes)).text, amount_of_bytes(figure(first, .bytes_max)).text,
+                          lacking)};
+    remedy_begin(advice, "When you have given %s more %s", tally_nodes(down).text, lacking);
     FOR_EACH (each, down)
         step_start(advice, id_in(each), NULL);
     if (json_array_size(down) == 1 && others_can_refill_all(exam, id))
@@ -345,15 +489,20 @@ static void look_at_full_groups(const struct exam *exam)
     }
     TALLY_EACH (id, groups, tally) {
         const json_t *first = json_array_get(groups, 0), *node = unexplained_limiter(exam->nodes, first);
+        bool by_disk = is_bound_by_disk(first) && has_disk(node);
         struct advice advice = {
-            exam, finding_add(exam, FINDING_MEMORY_FULL, figure_id(node, .node),
+            exam, finding_add(exam, finding_of_limit(by_disk, true), figure_id(node, .node),
                               "writes to %s get OOM: %s holds %s, and node %s allows it at most %s\n"
-                              "Give that node more memory, or more address space if it runs under ulimit -v; or "
-                              "delete keys.",
+                              "Give that node more %s; or delete keys.",
                               tally_groups(groups).text, figure_text(first, .name),
                               amount_of_bytes(figure(first, .bytes)).text, id,
-                              amount_of_bytes(figure(group_at(node, first), .own_bytes_max)).text)};
-        remedy_more_memory(advice, 2 * most_data(exam->nodes), figure_or(node, .service_bytes, 0), NULL);
+                              amount_of_bytes(figure(group_at(node, first), .own_bytes_max)).text,
+                              by_disk ? "disk space" : "memory, or more address space if it runs under ulimit -v")};
+        if (by_disk)
+            (void)remedy_more_disk(advice, disk_for_keys(node), false);
+        else
+            remedy_more_memory(advice, 2 * most_of(exam->nodes, resident_keys_of), figure_or(node, .service_bytes, 0),
+                               NULL);
     }
     json_decref(tally);
 }
@@ -475,8 +624,8 @@ static void add_full_service(const struct exam *exam, const struct service_room 
     if (room->by_maxmemory)
         remedy_higher_maxmemory(advice, room->limit);
     else
-        remedy_more_memory(advice, 2 * most_data(exam->nodes), 2 * figure_or(room->node, .service_bytes, room->bytes),
-                           NULL);
+        remedy_more_memory(advice, 2 * most_of(exam->nodes, resident_keys_of),
+                           2 * figure_or(room->node, .service_bytes, room->bytes), NULL);
 }
 
 static void add_backlog(const struct exam *exam, const struct service_room *room)
@@ -527,7 +676,7 @@ static void look_at_suspended(const struct exam *exam, const json_t *node, uint3
     const json_t *groups = figure_at(node, .suspended_groups);
     if (json_array_size(groups) == 0)
         return;
-    double bytes = figure_or(node, .info.used_memory_dataset, 0);
+    double bytes = figure_or(node, .data.resident_bytes, figure_or(node, .info.used_memory_dataset, 0));
     FOR_EACH (group, groups)
         bytes += figure(group, .bytes);
     struct advice advice = {

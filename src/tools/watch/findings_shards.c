@@ -8,7 +8,7 @@
 #include "tools/watch/survey.h"
 #include "tools/watch/tally.h"
 
-enum { TOGETHER_PARTS = 2 }; /* of a node's memory for data */
+enum { TOGETHER_PARTS = 2 }; /* of a node's room for data */
 enum { CROSSINGS_A_MINUTE_MIN = 60, OWN_CROSSINGS_PARTS = 10 };
 
 /* The shard of a prefix never splits, so it must fit into each of its members. */
@@ -26,13 +26,13 @@ static void look_at_prefix(const struct exam *exam, const json_t *balancer, cons
     }
     if (prefix[0] == '\0' || !(figure(shard, .bytes) > least / TOGETHER_PARTS))
         return;
+    bool by_disk = figure_holds(figure_find(exam->nodes, .node, smallest), .data.disk_is_first);
     struct advice advice = {
-        exam,
-        finding_add(exam, FINDING_LARGE_PREFIX, smallest,
-                    "the keys with the prefix %s take %s of the %s that node %u has for data\n"
-                    "They are kept together in %s, which cannot split. Delete some, or give its members more memory.",
-                    prefix, amount_of_bytes(figure(shard, .bytes)).text, amount_of_bytes(least).text, smallest,
-                    figure_text(shard, .name))};
+        exam, finding_add(exam, FINDING_LARGE_PREFIX, smallest,
+                          "the keys with the prefix %s take %s of the %s that node %u has for data\n"
+                          "They are kept together in %s, which cannot split. Delete some, or give its members more %s.",
+                          prefix, amount_of_bytes(figure(shard, .bytes)).text, amount_of_bytes(least).text, smallest,
+                          figure_text(shard, .name), by_disk ? "disk space" : "memory")};
     remedy_begin(advice, "If they need not be in one shard");
     step_lockstep_on(advice, "shard apart", prefix);
 }

@@ -216,6 +216,69 @@ static void a_node_that_is_down_still_limits_its_group(void **state)
     json_decref(nodes);
 }
 
+/* A node with 1 GB of memory, whose disk allows 10 GB of data, and has 2 GB free. */
+static void tell_data(json_t *nodes, uint32_t id, double bytes, double resident)
+{
+    double most = fmin(1e10, 5e8 * bytes / resident);
+    tell(nodes, id,
+         phrase_of("{\"settings\": {\"memory_limit_bytes\": 1e9, \"disk_limit_bytes\": 0}, \"key_bytes_max\": %f,"
+                   "\"disk\": {\"bytes\": 1.5e10, \"free_bytes\": 2e9},"
+                   "\"info\": {\"maxmemory\": 0, \"used_memory_dataset\": %f, \"used_memory_rss\": 9.5e8},"
+                   "\"data\": {\"bytes\": %f, \"in_memory_bytes\": 5e8, \"resident_bytes\": %f,"
+                   "\"resident_bytes_max\": 5e8, \"disk_bytes_max\": 1e10, \"disk_is_first\": %s}}",
+                   most, bytes, bytes, resident, most == 1e10 ? "true" : "false")
+             .text);
+    tell_group(nodes, id, 0,
+               phrase_of("{\"items\": 9, \"bytes\": %f, \"bytes_max\": %f, \"own_bytes_max\": %f, "
+                         "\"disk_bytes_max\": 1e10}",
+                         bytes, most, most)
+                   .text);
+}
+
+static void data_beyond_the_memory_is_no_finding(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(1, "[1]");
+    tell_data(nodes, 1, 6e9, 1e8);
+    assert_false(advises(nodes, "memory") || advises(nodes, "little-room") || advises(nodes, "disk-budget"));
+    tell(nodes, 1, "{\"info\": {\"maxmemory\": 8e9, \"used_memory_dataset\": 6e9}}");
+    assert_false(advises(nodes, "memory"));
+    tell(nodes, 1, "{\"info\": {\"maxmemory\": 2e10, \"used_memory_dataset\": 6e9}}");
+    assert_true(advises(nodes, "its disk has room for only about 9.3 GiB") && advises(nodes, "maxmemory 7153mb"));
+    json_decref(nodes);
+}
+
+static void the_limit_that_is_met_first_is_named(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(1, "[1]");
+    tell_data(nodes, 1, 9.5e9, 1e8);
+    assert_true(advises(nodes, "disk-budget-nearly-full") && advises(nodes, "room for 9.3 GiB"));
+    assert_true(advises(nodes, "more disk space") && !advises(nodes, "more memory") && !advises(nodes, "memory-limit"));
+    tell_data(nodes, 1, 4.75e9, 4.75e8);
+    assert_true(advises(nodes, "memory-nearly-full") && advises(nodes, "room for 4.7 GiB"));
+    assert_true(advises(nodes, "its disk would allow 9.3 GiB") && advises(nodes, "memory-limit 2232mb"));
+    tell_data(nodes, 1, 6e9, 1e8);
+    json_object_set_new(figure_at(json_array_get(nodes, 0), .data), "in_memory_bytes", json_real(7e8));
+    tell(nodes, 1, "{\"memory_full\": true}");
+    assert_true(advises(nodes, "to its disk fast enough") && !advises(nodes, "has room for"));
+    json_decref(nodes);
+}
+
+static void the_disk_of_a_node_that_is_down_still_limits_its_group(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(3, "[1,2,3]");
+    take_down(nodes, 3);
+    for (uint32_t id = 1; id <= 2; id++) {
+        tell_data(nodes, id, 6e9, 1e8);
+        tell_group(nodes, id, 0, "{\"bytes_max\": 6e9, \"disk_bytes_max\": 6e9}");
+    }
+    assert_true(advises(nodes, "disk-budget-full") && advises(nodes, "the disk space of node 3 still limits"));
+    assert_false(advises(nodes, "more memory"));
+    json_decref(nodes);
+}
+
 /* ---- may a node be stopped? ---- */
 
 #define can_stop(nodes, id) allows_stop(nodes, id, false)
@@ -411,6 +474,9 @@ int main(void)
         cmocka_unit_test(a_short_table_has_the_changing_and_the_busiest_shards),
         cmocka_unit_test(a_shard_has_no_leader_that_only_a_bystander_remembers),
         cmocka_unit_test(the_maxmemory_of_a_start_limits_the_names),
+        cmocka_unit_test(data_beyond_the_memory_is_no_finding),
+        cmocka_unit_test(the_limit_that_is_met_first_is_named),
+        cmocka_unit_test(the_disk_of_a_node_that_is_down_still_limits_its_group),
         cmocka_unit_test(a_full_service_is_named_with_what_fills_it),
         cmocka_unit_test(the_advice_for_large_nodes_follows_their_margin),
         cmocka_unit_test(no_group_refuses_writes_unnoticed),
