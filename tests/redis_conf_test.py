@@ -236,7 +236,7 @@ class RedisConf(unittest.TestCase):
 
     def test_a_maxmemory_that_cannot_hold_is_logged(self):
         node = self.node
-        node.write("main.conf", "memory-limit 128mb\nmaxmemory 1g\n")
+        node.write("main.conf", "memory-limit 128mb\ndisk-limit 1mb\nmaxmemory 1g\n")
         client = node.start(*node.flags)
         until("the log says so", lambda: "in effect, not 1000000000" in node.text("log"))
         self.assertEqual(client("CONFIG SET maxmemory 2g"), "OK")
