@@ -54,7 +54,7 @@ struct cache_plan {
     uint64_t share, disk_budget, logical_bytes; /* of the node when it was made */
     uint32_t member_count;
     uint64_t drift_bytes; /* by which the data has changed since */
-    uint64_t target;      /* for all heaps together; 0: no value is to go cold */
+    uint64_t target;      /* that all heaps together can keep to; 0: no value is to go cold */
     bool is_crowded;      /* as in a grant */
 };
 

@@ -57,6 +57,13 @@ static uint64_t target_of(const struct node *node, const struct sums *sums)
     return larger(node_data_share(node), sums->resident_bytes + node_margin(node) / LEAST_CACHE_PARTS);
 }
 
+/* Resident bytes are an estimate, and small rows take up to a quarter more. No brake would help against that. */
+static uint64_t reachable_of(const struct node *node, const struct sums *sums)
+{
+    uint64_t real = smaller(sums->resident_bytes / 4 * 5, node_data_share(node) + node_margin(node) / 4);
+    return larger(target_of(node, sums), real);
+}
+
 static bool must_cool(const struct member *member, const struct sums *sums)
 {
     const struct node *node = member->node;
@@ -129,7 +136,7 @@ static void make_plan(struct node *node)
         struct member *member = node->members[i];
         plan_member(member, &sums);
         if (member->memory != nullptr && member->memory->cache_max != 0)
-            plan->target = target_of(node, &sums);
+            plan->target = reachable_of(node, &sums);
     }
 }
 
