@@ -20,10 +20,10 @@ HOT_KEYS = 50000
 TURNS = 4
 TEXT = "x" * 1000
 FIELDS = " ".join(f"f{number} {'x' * 98}" for number in range(10))
-# the type, the command that stores an element, and one that reads a random one
-ROWS = [("list", f"RPUSH row {TEXT}", "LINDEX row __rand_int__"),
+# the type, the command that stores an element, and one that reads a random one, or takes the next
+ROWS = [("list", f"RPUSH row {TEXT}", "LPOP row"),
         ("stream", f"XADD row 10000######## f {TEXT}", "XRANGE row 1__rand_int__ + COUNT 1"),
-        ("queue", f"QUEUE.PUT row {TEXT}", None),
+        ("queue", f"QUEUE.PUT row {TEXT}", "QUEUE.GET row"),
         ("hash", f"HSET row 0000######## {TEXT}", "HGET row __rand_int__"),
         ("sorted set", f"ZADD row 0000######## 0000########{TEXT}", "ZRANGE row __rand_int__ +inf BYSCORE LIMIT 0 1")]
 
@@ -72,10 +72,8 @@ def restart_s(system: System) -> float:
     return time.monotonic() - began
 
 
-def cold_rate(bench: Bench, system: System, command: str | None, count: int) -> str:
+def cold_rate(bench: Bench, system: System, command: str, count: int) -> str:
     """redis-benchmark prints its figures as CSV."""
-    if command is None:
-        return ""
     line = bench.output(["redis-benchmark", "-p", str(system.port()), "-c", "64", "-n", str(scaled(bench, 100000)),
                          "-r", str(count), "--csv", *command.split()]).splitlines()[-1]
     return f"{float(next(csv.reader([line]))[1]):,.0f}"
@@ -92,6 +90,7 @@ def capacity(bench: Bench, limited: Kind) -> None:
             rate, peak = load(bench, system, "get", count)["ops"], peak_of(system)
             rows.append([f"strings of {size:,} bytes", f"{count:,}", peak, f"{disk_mib(system):,.0f}", f"{rate:,.0f}",
                          f"{restart_s(system):.1f}"])
+            bench.say("  " + " | ".join(rows[-1]))
     for name, write, read in [("hashes of ten fields", f"HSET h:0000######## {FIELDS}", "HGET h:__rand_int__ f1"),
                               *((f"elements of one {name}", write, read) for name, write, read in ROWS)]:
         bench.say(f"beyond-capacity: {name}")
@@ -100,11 +99,12 @@ def capacity(bench: Bench, limited: Kind) -> None:
             pour(system.port(), write, range(count))
             rate, peak = cold_rate(bench, system, read, count), peak_of(system)
             rows.append([name, f"{count:,}", peak, f"{disk_mib(system):,.0f}", rate, f"{restart_s(system):.1f}"])
+            bench.say("  " + " | ".join(rows[-1]))
     bench.section(
         "More data than memory",
         f"One node with a memory limit of {LIMIT_MIB:,} MiB is filled. Elements have 1,000 bytes, and so have the small "
         "hashes. The peak is that of its resident memory, and the disk is that of value files and checkpoints, both in "
-        "MiB. Then 64 connections read random ones. The last column is the time from `kill -9` to serving, after a "
+        "MiB. Then 64 connections read random ones, or take the next from a list or queue. The last column is the time from `kill -9` to serving, after a "
         "checkpoint.", ["what", "count", "peak", "disk", "reads a second", "restart, s"], rows)
 
 

@@ -61,7 +61,8 @@ static void start(struct mix *mix)
         if (place >= mix->world->node_count - mix->replicas)
             process->options.cache.disk_bytes *= 2; /* a replica holds the shards of all nodes */
         process->options.cache.heap_bytes = run.keeps_own_caches ? process->options.cache.heap_bytes : UINT64_MAX;
-        process->machine_bytes = 4 * process->options.memory_bytes; /* see may_hold_all */
+        /* After a fault a member may execute much at once, and no value goes cold while the disk has its last batch. */
+        process->machine_bytes = 2 * process->options.memory_bytes;
     }
 }
 
@@ -112,23 +113,13 @@ static bool ask(struct world *world, struct client *client, uint32_t node)
     return true;
 }
 
-/* Values go cold only in turns, so a node that loads a checkpoint or catches up after a fault may hold all at once. */
-static bool may_hold_all(const struct mix *mix, const struct process *process)
-{
-    struct node_group_status status;
-    for (uint32_t group = 0; group <= 4 * MIX_SHARDS_MAX; group++)
-        if (node_group_status(process->node, group, &status) && status.adopting)
-            return true;
-    return mix->faults != 0 || process->boots > 1 || node_counters(process->node)->adoptions > 0;
-}
-
 static void act(struct mix *mix)
 {
     for (uint32_t place = 0; run.is_on && place < mix->world->node_count; place++) {
         struct process *process = &mix->world->processes[place];
         if (!run.keeps_own_caches)
             process->options.cache.heap_bytes = UINT64_MAX; /* the feature `cold` may just have set it */
-        uint64_t bytes = process->up && !may_hold_all(mix, process) ? node_load(process->node).heap_bytes : 0;
+        uint64_t bytes = process->up && mix->faults == 0 ? node_load(process->node).heap_bytes : 0;
         if (bytes > process->options.memory_bytes)
             world_fail(mix->world, "OUTGROWN", "node %u takes %llu bytes for its data, and has %llu", process->id,
                        (unsigned long long)bytes, (unsigned long long)process->options.memory_bytes);

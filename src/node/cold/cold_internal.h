@@ -27,6 +27,7 @@ struct cold {
 };
 
 struct member_cold {
+    uint64_t least_heap_bytes; /* since its cache was last computed after a bundle */
     struct cold_door door;
     int64_t flush_ns; /* when what has been put is written, or written again; 0: nothing waits */
 

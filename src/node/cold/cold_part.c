@@ -15,8 +15,8 @@ enum {
     RETRY_MS = 1000,
     FILE_BYTES_MIN = 64 << 10,
     FILE_BYTES_MAX = 64 << 20,
-    SLACK_BYTES_MIN = 1 << 20, /* by which a heap may pass its target before anybody waits for the disk */
-    SLACK_PARTS = 16,
+    SLACK_PARTS = 16,          /* of its target, by which a heap may pass that before anybody waits for the disk; */
+    SLACK_BYTES_MIN = 1 << 20, /* or by this, if that is no larger a part of the memory for all members */
     FRUITLESS_PIECES_MAX = 64,
 };
 
@@ -152,12 +152,18 @@ static bool exceeds_cache(const struct member *member, uint64_t slack_bytes)
     return beyond(heap_used(member->service_heap), member->memory->cache.heap_bytes) > slack_bytes;
 }
 
+static uint64_t least_slack(const struct node *node)
+{
+    uint64_t part = node->options->memory_bytes / SLACK_PARTS / larger(node->member_count, 1);
+    return part != 0 ? smaller(part, SLACK_BYTES_MIN) : SLACK_BYTES_MIN;
+}
+
 /* Loading and replay make values faster than turns could write them, so they wait for the disk. */
 static bool spill(struct member *member, uint32_t fruitless_max)
 {
     const struct service_cache *cache = &member->memory->cache;
     struct value_home *home = &cold_of(member->node)->home;
-    if (!exceeds_cache(member, larger(cache->heap_bytes / SLACK_PARTS, SLACK_BYTES_MIN)))
+    if (!exceeds_cache(member, larger(cache->heap_bytes / SLACK_PARTS, least_slack(member->node))))
         return false;
     home->waits = true;
     for (uint32_t fruitless = 0; fruitless < fruitless_max && exceeds_cache(member, 0);) {
@@ -194,10 +200,17 @@ static void after_bundle(struct member *member, const struct effect_deliver *)
 {
     if (member->values == nullptr || member->ahead != nullptr)
         return;
-    if (!member->started)
+    if (!member->started) {
         member_spill(member);
-    else
-        spill(member, FRUITLESS_PIECES_MAX);
+        return;
+    }
+    /* A member that catches up may outrun the plan, which is made once in a turn. */
+    uint64_t *least = &member_cold_of(member)->least_heap_bytes, used = heap_used(member->service_heap);
+    bool has_grown = used > *least + least_slack(member->node);
+    *least = has_grown ? used : smaller(*least, used);
+    if (has_grown)
+        limit_cache(member, member_cache_max(member));
+    spill(member, FRUITLESS_PIECES_MAX);
 }
 
 /* A batch that is full is written at once. */

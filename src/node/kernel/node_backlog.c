@@ -1,7 +1,7 @@
 /* Back-pressure for the log that several groups share. It is as long as the group that keeps most of it needs.
  *
- * It should not pass the *limit*, which is the log's size, or one and a half times the size of all data. The last part
- * of the limit is given out only as the groups write their checkpoints, or as a split copies its parent's log. The
+ * It should not pass the *limit*, which is the log's size, or one and a half times the size of all checkpoints. The last
+ * part of the limit is given out only as the groups write their checkpoints, or as a split copies its parent's log. The
  * *backlog* expresses both in one number: the log's length, plus the average of what the groups keep in its oldest part
  * of that size. So it rises with each new segment, and falls a little with each group that has had its turn.
  *
@@ -14,6 +14,7 @@
  * each second releases at least a segment, or half of what is held if that is more. */
 #include "base/compare.h"
 #include "base/time.h"
+#include "node/kernel/node_annex.h"
 #include "node/kernel/node_internal.h"
 #include "node/kernel/node_pressure.h"
 #include "node/node_members.h"
@@ -106,7 +107,10 @@ void node_measure_backlog(struct node *node)
     int64_t passed_us = (node->now_ns - state->looked_ns) / NS_PER_US;
     if (log == state->log_bytes && passed_us < (int64_t)node->member_count * LOOK_US_A_GROUP)
         return;
-    uint64_t data = node_data_bytes(node), limit = larger(size, data + data / 2);
+    uint64_t data = 0;
+    for (uint32_t i = 0; i < node->member_count; i++)
+        data += member_checkpoint_bytes(node->members[i]);
+    uint64_t limit = larger(size, data + data / 2);
     uint64_t backlog = backlog_bytes(node, limit, larger(size / 4, data / 2));
     uint64_t excess = backlog > limit && holds_records(node) ? backlog - limit : 0;
     *state = (struct backlog){.bytes = backlog,

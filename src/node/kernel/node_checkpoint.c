@@ -15,6 +15,7 @@
 #include "node/kernel/node_loan.h"
 #include "node/kernel/node_parts.h"
 #include "node/kernel/node_pressure.h"
+#include "node/kernel/node_resident.h"
 #include "node/node_rules.h"
 
 enum {
@@ -183,7 +184,7 @@ void member_checkpoint_begin(struct member *member, const struct effect_checkpoi
 static bool keeps_much(const struct member *member)
 {
     enum { NOTICED_BYTES = 4 << 20 };
-    uint64_t data = member->service->bytes_used(member->service_self);
+    uint64_t data = member_kept_bytes(member);
     return (member->node->memory_is_scarce && heap_used(member->service_heap) > data + data / 4 + NOTICED_BYTES) ||
            member_versions_exceed(member, 3);
 }

@@ -13,6 +13,7 @@
 #include "node/kernel/node_crowd.h"
 
 #include "base/time.h"
+#include "node/kernel/node_annex.h"
 #include "node/node_rules.h"
 
 enum {
@@ -64,7 +65,7 @@ bool member_carries_too_much(struct member *member)
         look_at_all(node, interval_records);
     uint64_t records = carried_records(member);
     return records > node->carried_records_max && records > interval_records / CARRIED_SHARE_MIN &&
-           member->service->bytes_used(member->service_self) <= records * DATA_BYTES_A_RECORD;
+           member_checkpoint_bytes(member) <= records * DATA_BYTES_A_RECORD;
 }
 
 /* ---- repeated messages ---- */
