@@ -155,8 +155,10 @@ def hot_p99_us(bench: Bench, system: System, keys: int) -> tuple[float, float]:
     return statistics.median(alone), statistics.median(beside)
 
 
-def compared(what: str, own: float, other: float, against: str) -> list[str]:
-    return [what, f"{own:,.0f}", against, f"{other:,.0f}", f"{own / other:.2f}"]
+def compared(bench: Bench, what: str, own: float, other: float, against: str) -> list[str]:
+    row = [what, f"{own:,.0f}", against, f"{other:,.0f}", f"{own / other:.2f}"]
+    bench.say("  " + " | ".join(row))
+    return row
 
 
 def speed(bench: Bench, limited: Kind, three: type[System], kvrocks: type[System] | None) -> None:
@@ -169,10 +171,10 @@ def speed(bench: Bench, limited: Kind, three: type[System], kvrocks: type[System
             common.wait_until_quiet(large)
             for name in ("get", "set"):
                 bench.say(f"beyond-speed: {name} of hot keys")
-                rows.append(compared(f"{name.upper()} of {HOT_KEYS:,} keys", *rates(bench, [large, small], name, HOT_KEYS),
+                rows.append(compared(bench, f"{name.upper()} of {HOT_KEYS:,} keys", *rates(bench, [large, small], name, HOT_KEYS),
                                      "a node with only those"))
         alone, beside = hot_p99_us(bench, large, keys)
-        rows.append(compared("p99 of those GETs beside 16 cold readers, µs", beside, alone, "without them"))
+        rows.append(compared(bench, "p99 of those GETs beside 16 cold readers, µs", beside, alone, "without them"))
         for kind, against in [(kvrocks, "Kvrocks"), (three, "three nodes")]:
             if kind is None:
                 continue
@@ -182,7 +184,7 @@ def speed(bench: Bench, limited: Kind, three: type[System], kvrocks: type[System
                     fill(bench, other, keys, len(TEXT))
                 else:
                     fill_by_mset(other, keys)
-                rows += [compared(f"{name.upper()} of any key", *rates(bench, [large, other], name, keys), against)
+                rows += [compared(bench, f"{name.upper()} of any key", *rates(bench, [large, other], name, keys), against)
                          for name in ("get", "set")]
         peak = peak_of(large)
     bench.section(
