@@ -1,20 +1,28 @@
 #!/usr/bin/python3
 """Values of all types in value files, in a real process: many clients read them at once, and they outlast a kill and a
-damaged file. LOCKSTEP_PLANTED_CACHE leaves the node no memory for them."""
+damaged file. LOCKSTEP_PLANTED_CACHE leaves the node no memory for them.
+
+tests/stored/values-12.tar.xz has a directory whose checkpoint has the places of cold values, and a backup of it. It was
+written by `cold_values_test.py --make`, and must open in every later release."""
 import glob
 import hashlib
 import os
 import pathlib
+import subprocess
+import sys
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 
-from gateway_cluster import Process
+from gateway_cluster import Process, run
 from support.ports import free_ports
+from support.program import SOURCE
 from support.resp import Client
 from support.waiting import until
 
 COUNT = 500
 READERS = 8
+SAMPLE = os.path.join(SOURCE, "tests/stored/values-12.tar.xz")
 
 
 def value(number):
@@ -60,11 +68,15 @@ def write_files(contents):
             os.fsync(file.fileno())
 
 
-def exercise(server, port, data):
+def fill(port, numbers):
     until("the node takes writes", lambda: Client(port)("SET up 1") == "OK", despite=(OSError,))
     client = Client(port)
-    for number in range(COUNT):
+    for number in numbers:
         client(*writes(number))
+
+
+def exercise(server, port, data):
+    fill(port, range(COUNT))
     await_cold(port, data)
     check_all(port)
 
@@ -73,11 +85,12 @@ def exercise(server, port, data):
     await_cold(port, data)
     check_all(port)
 
+    assert Client(port)("SAVE") == "OK"
     saved = {name: pathlib.Path(name).read_bytes() for name in await_cold(port, data)}
     write_files({name: bytes(len(content)) for name, content in saved.items()})
     client = Client(port)
-    refusal = client("GET string:7")
-    assert "damaged" in str(refusal) and "string:7" in str(refusal), refusal
+    assert "is damaged" in client("GET string:7")
+    until("the error names the key", lambda: "string:7" in client("GET string:7"))
     assert client("SET string:7 " + value(7), "GET string:7") == ["OK", value(7)]
 
     server.kill()
@@ -87,17 +100,47 @@ def exercise(server, port, data):
     check_all(port)
 
 
+@contextmanager
+def serving(root, data):
+    port = free_ports(1)
+    server = Process(os.path.join(root, "log"), "server", "--listen", f"127.0.0.1:{port}", "--data", data,
+                     "--log-size", "16mb").start()
+    try:
+        yield server, port, data
+    finally:
+        server.kill()
+        print(pathlib.Path(server.log).read_text(encoding="utf-8"))
+
+
+def make_sample(root):
+    with serving(root, f"{root}/data") as (_, port, data):
+        fill(port, range(COUNT - 10))
+        await_cold(port, data)
+        assert Client(port)("SAVE") == "OK"
+        fill(port, range(COUNT - 10, COUNT))
+        run("backup", "save", f"{root}/backup", "-p", str(port))
+    subprocess.run(["tar", "--owner=0", "--group=0", "--exclude=crashes", "--exclude=.handover", "-C", root, "-cJf",
+                    SAMPLE, "data", "backup"], check=True)
+
+
+def open_sample(root):
+    subprocess.run(["tar", "-C", root, "-xf", SAMPLE], check=True)
+    run("restore", f"{root}/backup", "--data", f"{root}/restored", "--nodes", "1")
+    for name in "data", "restored/node-1":
+        with serving(root, f"{root}/{name}") as (_, port, data):
+            await_cold(port, data)
+            check_all(port)
+
+
 def main():
     os.environ["LOCKSTEP_PLANTED_CACHE"] = "0"
     with tempfile.TemporaryDirectory(prefix="lockstep-cold-") as root:
-        port, data = free_ports(1), os.path.join(root, "data")
-        server = Process(os.path.join(root, "log"), "server", "--listen", f"127.0.0.1:{port}", "--data", data).start()
-        try:
-            exercise(server, port, data)
-        finally:
-            server.kill()
-            with open(server.log, encoding="utf-8") as log:
-                print(log.read())
+        if sys.argv[1:] == ["--make"]:
+            make_sample(root)
+            return
+        with serving(root, f"{root}/new") as started:
+            exercise(*started)
+        open_sample(root)
 
 
 if __name__ == "__main__":

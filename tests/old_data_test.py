@@ -22,6 +22,7 @@ ancestors, a follower of `default`, a setting of the balancer, and a backup of a
 format-10.tar.xz was written by --make-increments: one node with an incremental checkpoint, and a backup of it.
 format-11.tar.xz has level 11, and is opened by services_data_test.py.
 transfers-11.tar.xz has shards whose keys are moving, and is opened by transfers_data_test.py.
+values-12.tar.xz has cold values, and is opened by cold_values_test.py.
 backup-1.tar.xz has a backup of level 1, which has no markers. In twice-9.tar.xz a node and a gateway have the same id.
 These two, and the samples that other tests open, were written by tests/stored/make.py.
 A later format gets an archive of its own in the same way; those before it stay.
