@@ -9,10 +9,10 @@ import signal
 import statistics
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 
 from .capacity import MIB, peak_mib
-from .servers import Bench, Client, Failure, System, pour, wait_for_checkpoints, wait_while
+from .servers import Bench, Client, Failure, System, pour, wait_for_checkpoints
 from .shards import common
 
 LIMIT_MIB = 1024
@@ -87,14 +87,14 @@ def capacity(bench: Bench, limited: Kind) -> None:
         with bench.running(limited(LIMIT_MIB)) as system:
             count = keys if size != 100 else scaled(bench, 2500000)
             fill(bench, system, count, size)
-            rate, peak = load(bench, system, "get", count)["ops"], peak_of(system)
-            rows.append([f"strings of {size:,} bytes", f"{count:,}", peak, f"{disk_mib(system):,.0f}", f"{rate:,.0f}",
+            rate, peak = f"{load(bench, system, 'get', count)['ops']:,.0f}", peak_of(system)
+            rows.append([f"strings of {size:,} bytes", f"{count:,}", peak, f"{disk_mib(system):,.0f}", rate,
                          f"{restart_s(system):.1f}"])
             bench.say("  " + " | ".join(rows[-1]))
     for name, write, read in [("hashes of ten fields", f"HSET h:0000######## {FIELDS}", "HGET h:__rand_int__ f1"),
                               *((f"elements of one {name}", write, read) for name, write, read in ROWS)]:
         bench.say(f"beyond-capacity: {name}")
-        count = elements if "row" in write else keys
+        count = keys if "row" not in write else elements // 2 if "ZADD" in write else elements  # it has each twice
         with bench.running(limited(LIMIT_MIB)) as system:
             pour(system.port(), write, range(count))
             rate, peak = cold_rate(bench, system, read, count), peak_of(system)
@@ -102,10 +102,11 @@ def capacity(bench: Bench, limited: Kind) -> None:
             bench.say("  " + " | ".join(rows[-1]))
     bench.section(
         "More data than memory",
-        f"One node with a memory limit of {LIMIT_MIB:,} MiB is filled. Elements have 1,000 bytes, and so have the small "
-        "hashes. The peak is that of its resident memory, and the disk is that of value files and checkpoints, both in "
-        "MiB. Then 64 connections read random ones, or take the next from a list or queue. The last column is the time from `kill -9` to serving, after a "
-        "checkpoint.", ["what", "count", "peak", "disk", "reads a second", "restart, s"], rows)
+        f"One node with a memory limit of {LIMIT_MIB:,} MiB is filled. Elements have 1,000 bytes, and so have the "
+        "small hashes. The peak is that of its resident memory, and the disk is that of value files and checkpoints, "
+        "both in MiB. Then 64 connections read random ones, or take the next from a list or queue. The last column is "
+        "the time from `kill -9` to serving, after a checkpoint.",
+        ["what", "count", "peak", "disk", "reads a second", "restart, s"], rows)
 
 
 @contextlib.contextmanager
@@ -130,11 +131,12 @@ def without_page_cache(system: System) -> Iterator[None]:
 
 def fill_by_mset(system: System, keys: int) -> None:
     """Kvrocks syncs each command of a pipeline."""
-    pour(system.port(), "MSET " + " ".join(f"key:00########{last:02} {TEXT}" for last in range(100)), range(keys // 100))
+    pairs = " ".join(f"key:00########{last:02} {TEXT}" for last in range(100))
+    pour(system.port(), f"MSET {pairs}", range(keys // 100))
 
 
 def rates(bench: Bench, systems: list[System], name: str, keys: int) -> list[float]:
-    turns = []
+    turns: list[list[float]] = []
     for _ in range(TURNS):
         turns.append([])
         for system in systems:
@@ -155,7 +157,8 @@ def hot_p99_us(bench: Bench, system: System, keys: int) -> tuple[float, float]:
     return statistics.median(alone), statistics.median(beside)
 
 
-def compared(bench: Bench, what: str, own: float, other: float, against: str) -> list[str]:
+def compared(bench: Bench, what: str, figures: Sequence[float], against: str) -> list[str]:
+    own, other = figures
     row = [what, f"{own:,.0f}", against, f"{other:,.0f}", f"{own / other:.2f}"]
     bench.say("  " + " | ".join(row))
     return row
@@ -171,10 +174,10 @@ def speed(bench: Bench, limited: Kind, three: type[System], kvrocks: type[System
             common.wait_until_quiet(large)
             for name in ("get", "set"):
                 bench.say(f"beyond-speed: {name} of hot keys")
-                rows.append(compared(bench, f"{name.upper()} of {HOT_KEYS:,} keys", *rates(bench, [large, small], name, HOT_KEYS),
-                                     "a node with only those"))
+                rows.append(compared(bench, f"{name.upper()} of {HOT_KEYS:,} keys",
+                                     rates(bench, [large, small], name, HOT_KEYS), "a node with only those"))
         alone, beside = hot_p99_us(bench, large, keys)
-        rows.append(compared(bench, "p99 of those GETs beside 16 cold readers, µs", beside, alone, "without them"))
+        rows.append(compared(bench, "p99 of those GETs beside 16 cold readers, µs", (beside, alone), "without them"))
         for kind, against in [(kvrocks, "Kvrocks"), (three, "three nodes")]:
             if kind is None:
                 continue
@@ -184,8 +187,8 @@ def speed(bench: Bench, limited: Kind, three: type[System], kvrocks: type[System
                     fill(bench, other, keys, len(TEXT))
                 else:
                     fill_by_mset(other, keys)
-                rows += [compared(bench, f"{name.upper()} of any key", *rates(bench, [large, other], name, keys), against)
-                         for name in ("get", "set")]
+                rows += [compared(bench, f"{name.upper()} of any key", rates(bench, [large, other], name, keys),
+                                  against) for name in ("get", "set")]
         peak = peak_of(large)
     bench.section(
         "The speed of cold values",
@@ -206,7 +209,8 @@ def space(bench: Bench, limited: Kind) -> None:
             else:
                 common.load(bench, system.port(), "set", 16, 16, "-k", keys, "-d", len(TEXT), "-n", keys)
             sizes.append(disk_mib(system))
-        wait_while(lambda: time.sleep(2) or Client(system.port()).is_saving(), "a checkpoint still runs")
+        time.sleep(2)
+        wait_for_checkpoints(system)
         if Client(system.port()).ask("DBSIZE") != keys:
             raise Failure("keys are missing")
         rows = [[name, f"{size:,.0f}", f"{size / data_mib:.2f}"]

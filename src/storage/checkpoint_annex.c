@@ -18,7 +18,8 @@ static int open_file(struct annex *annex, struct disk *disk, uint32_t group, con
 {
     char name[DISK_NAME_SIZE_MAX];
     value_name_print(name, value_name_of(group, listed));
-    struct annexed_file file = {value_name_of(group, listed), listed->size, .seed = value_seed(name), .first_frame = first_frame};
+    struct annexed_file file = {value_name_of(group, listed), listed->size, .seed = value_seed(name),
+                                .first_frame = first_frame};
     uint64_t size = 0;
     int result = disk->open(disk, name, false, &file.handle);
     if (result == OK) {

@@ -11,7 +11,7 @@ struct annex {
         struct value_name name;
         uint32_t size, handle, seed;
         uint64_t first_frame;
-    } *files;
+    } * files;
     uint32_t count;
     struct value_name damaged; /* the file that is missing, or could not be read; the serial is 0 if none is */
 };

@@ -50,8 +50,9 @@ static bool check_piece(struct annex_copy *copy)
     void *block = nullptr;
     uint8_t *blocks = size > 0 ? disk_memory(copy->heap, size, &block) : nullptr;
     if (blocks != nullptr && copy->disk->read(copy->disk, copy->handle, begin, blocks, size) == OK)
-        while (copy->whole_bytes < begin + size &&
-               value_blocks_are_whole(copy->seed, copy->whole_bytes, blocks + (copy->whole_bytes - begin), DISK_ALIGNMENT))
+        while (
+            copy->whole_bytes < begin + size &&
+            value_blocks_are_whole(copy->seed, copy->whole_bytes, blocks + (copy->whole_bytes - begin), DISK_ALIGNMENT))
             copy->whole_bytes += DISK_ALIGNMENT;
     heap_free(copy->heap, block);
     return copy->whole_bytes == begin + size && copy->whole_bytes < end;

@@ -14,7 +14,7 @@ struct annex_copy {
     struct heap *heap;
     struct disk *disk;
     uint32_t group;
-    struct span rest; /* of the list, behind the present file */
+    struct span rest;                 /* of the list, behind the present file */
     const struct value_files *in_use; /* what these have is taken to be whole, unless they know better; may be NULL */
 
     enum { COPY_OPENS, COPY_CHECKS, COPY_TAKES, COPY_IS_DONE } stage;

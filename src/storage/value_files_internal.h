@@ -13,10 +13,10 @@ struct value_file {
     uint64_t size, live_bytes; /* both with what is still in batches */
     uint64_t written_bytes;
     uint64_t read_end, run_bytes; /* of the last read; and how far reads have gone on from each other */
-    uint64_t needed_bytes; /* by the checkpoint that is being written, or loaded; 0: it has no place here */
-    struct buffer hashes;  /* of the frames up to the last batch that was closed */
-    bool is_open;          /* false while a checkpoint that is being loaded has only claimed places in it */
-    bool is_listed;        /* by a checkpoint, once */
+    uint64_t needed_bytes;        /* by the checkpoint that is being written, or loaded; 0: it has no place here */
+    struct buffer hashes;         /* of the frames up to the last batch that was closed */
+    bool is_open;                 /* false while a checkpoint that is being loaded has only claimed places in it */
+    bool is_listed;               /* by a checkpoint, once */
     bool is_leaving, is_condemned;
 };
 

@@ -77,8 +77,10 @@ bool value_list_next(struct span *rest, struct listed_file *out)
     const uint8_t *head = span_take(&bytes, VALUE_LIST_HEAD_SIZE);
     if (head == nullptr)
         return false;
-    *out = (struct listed_file){.number = load_u32(head), .size = load_u32(head + 4), .start = load_u64(head + 8),
-                               .serial = load_u32(head + 16)};
+    *out = (struct listed_file){.number = load_u32(head),
+                                .size = load_u32(head + 4),
+                                .start = load_u64(head + 8),
+                                .serial = load_u32(head + 16)};
     out->hashes.size = value_frames_of(out->size) * sizeof(uint64_t);
     out->hashes.data = span_take(&bytes, out->hashes.size);
     if (out->hashes.data == nullptr || out->size == 0 || out->size % DISK_ALIGNMENT != 0)

@@ -12,7 +12,7 @@
 #include "storage/value_files_internal.h"
 
 #define FOR_FILES(files, file)                                                                                         \
-    for (struct value_file *(file) = (files)->list; (file) < (files)->list + (files)->figures.files; (file)++)
+    for (struct value_file * (file) = (files)->list; (file) < (files)->list + (files)->figures.files; (file)++)
 
 /* ---- writing ---- */
 
@@ -165,7 +165,7 @@ struct idle_files {
     struct idle_file {
         struct value_name name;
         uint32_t listed_bytes;
-    } *list;
+    } * list;
     uint32_t count, capacity;
 };
 

@@ -40,8 +40,8 @@ int value_keep_take_frames(struct value_files *files, uint32_t listed_number, st
 /* Files that other nodes have written, and that nothing needs, are from adoptions that have not ended. SWEEP_ASIDE
  * removes none, but sets them aside like the damaged checkpoints that may list them (aside.h). */
 enum value_sweep { SWEEP_OWN, SWEEP_ALL, SWEEP_ASIDE };
-/* Removes the group's files that nothing needs, and counts the retired ones anew. `spared` is one more list. What cannot
- * be removed only takes space. */
+/* Removes the group's files that nothing needs, and counts the retired ones anew. `spared` is one more list. What
+ * cannot be removed only takes space. */
 void value_keep_sweep(struct value_files *files, enum value_sweep sweep, struct span spared);
 /* Does that checkpoint of the group list the file? One that cannot be read lists none. */
 bool value_keep_is_listed(const struct value_files *files, uint64_t index, struct value_name name);

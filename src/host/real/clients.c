@@ -16,6 +16,7 @@
 #include "access/users.h"
 #include "base/error.h"
 #include "base/panic.h"
+#include "front/resp/core/front_foresee.h"
 #include "front/resp/core/front_preview.h"
 #include "front/resp/config/front_tls.h"
 #include "host/real/clock.h"
@@ -317,6 +318,17 @@ static void transfer_job(void *context, uint32_t place, bool helps)
     transfer->previews = previews;
 }
 
+static void announce(const struct transfer *transfers, uint32_t count)
+{
+    const struct front *resp = count > 1 ? transfers->client->clients->resp : NULL;
+    if (resp == NULL || !front_foresees_all(resp))
+        return;
+    struct span inputs[GATHERED_MAX];
+    for (uint32_t i = 0; i < count; i++)
+        inputs[i] = span_of(transfers[i].into, transfers[i].count > 0 ? (size_t)transfers[i].count : 0);
+    front_foresee_inputs(transfers->client->connection, inputs, count);
+}
+
 /* Buffers are named only now: what came for one connection may have changed the output of another. */
 static void transfer_gathered(struct gathering *gathering, bool sends)
 {
@@ -337,6 +349,8 @@ static void transfer_gathered(struct gathering *gathering, bool sends)
         crew_run(gathering->crew, &gathering->accounts[sends], transfer_job, gathering, count, TRANSFERS_A_THREAD);
     else
         transfer_alone(gathering, count);
+    if (!sends)
+        announce(gathering->transfers, count);
     for (struct transfer *transfer = gathering->transfers; transfer < gathering->transfers + count; transfer++)
         if (sends)
             client_sent(transfer->client, transfer);

@@ -54,7 +54,8 @@ void host_cache_begin(struct real_host *host)
 #endif
 }
 
-/* Measuring looks at each file, and a new figure makes the groups renew their grants. So both wait for a clear change. */
+/* Measuring looks at each file, and a new figure makes the groups renew their grants. So both wait for a clear change.
+ */
 void host_cache_follow_disk(struct real_host *host)
 {
     uint64_t *bytes = &host->node_options.cache.disk_bytes;

@@ -4,7 +4,8 @@
  * and the other members are asked for them (service/kv/store/kv_lend.h). What they send is kept here until the service
  * has moved it. Scrubbing then sees to a checkpoint without that file (scrub/scrub_repair.c).
  *
- * A front refuses a command that is seen to need a damaged value. One that meets it unforeseen can neither go on nor be taken back, so the node halts:
+ * A front refuses a command that is seen to need a damaged value. One that meets it unforeseen can neither go on nor be
+ * taken back, so the node halts:
  *
  *   - After an update the others have another value. So the file is set aside, and the next start finds that its
  *     checkpoints are damaged, and is filled from the others. If no checkpoint lists the file, it only replays its log.
@@ -76,10 +77,10 @@ static void halt(struct member *member, uint64_t place, int error)
     bool is_refilled = has_others(member) && keeper->is_updating(keeper->context);
     if (file.is_listed && member->started)
         (void)(is_refilled ? aside_put : aside_mark)(node->disk, name);
-    const char *advice = !member->started  ? "use another copy, or check the disk"
-                         : !file.is_listed ? "nothing is lost: its next start gets the value from the log"
+    const char *advice = !member->started     ? "use another copy, or check the disk"
+                         : !file.is_listed    ? "nothing is lost: its next start gets the value from the log"
                          : has_others(member) ? "nothing is lost: its next start gets the value from the others"
-                                           : "start it again, and delete or overwrite the keys that it then names";
+                                              : "start it again, and delete or overwrite the keys that it then names";
     (void)snprintf(what, sizeof what, "a value of group %s could not be read back from %s (%s); %s", member->spec->name,
                    name, error_text(error), advice);
     node->begins_anew |= !node->failed;
@@ -179,14 +180,16 @@ bool cold_damage_refuses(struct member *member, uint64_t place)
     return lacked != nullptr;
 }
 
-/* A mirror may have a sound copy. A file that no checkpoint lists is mended soonest by a restart, if nothing else can. */
+/* A mirror may have a sound copy. A file that no checkpoint lists is mended soonest by a restart, if nothing else can.
+ */
 void cold_damage_look(struct member *member, uint64_t place, size_t size)
 {
     struct value_file_status file;
     uint8_t *bytes = heap_alloc(member->node->heap, size);
     (void)value_files_from(member->values, value_place_number(place), &file);
     if (bytes != nullptr && read_value(member, place, bytes, size) != OK &&
-        (file.is_listed || (has_others(member) && may_lend(member))) && !rule_is_off(member->spec, COLD_DAMAGE_SERVED)) {
+        (file.is_listed || (has_others(member) && may_lend(member))) &&
+        !rule_is_off(member->spec, COLD_DAMAGE_SERVED)) {
         (void)note_lacked(member, place, size);
         refuse(member, nullptr);
         cold_space_hurry(member);
@@ -212,7 +215,8 @@ static void take_lent(struct member *member, const struct cold_value_message *me
 {
     struct lacked *lacked = lacked_at(member, message->place);
     if (message->start != member->node->incarnation || lacked == nullptr || lacked->bytes != nullptr ||
-        lacked->size != message->bytes.size || (lacked->bytes = heap_alloc(member->node->heap, lacked->size + 1)) == nullptr)
+        lacked->size != message->bytes.size ||
+        (lacked->bytes = heap_alloc(member->node->heap, lacked->size + 1)) == nullptr)
         return;
     if (lacked->size > 0)
         memcpy(lacked->bytes, message->bytes.data, lacked->size);

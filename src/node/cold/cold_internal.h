@@ -18,7 +18,7 @@ struct cold {
     struct open_files {
         struct value_files *files;
         struct member *member; /* NULL: it has gone while the disk had a batch of these files */
-    } *open;
+    } * open;
     uint32_t open_count, open_capacity;
     struct fetches fetches;
     uint32_t awaited;          /* by the command that is being probed */
@@ -32,9 +32,9 @@ struct member_cold {
     int64_t flush_ns; /* when what has been put is written, or written again; 0: nothing waits */
 
     /* cold_space.c */
-    int64_t ask_ns;        /* no further checkpoint is asked for before */
-    int64_t pass_ns;       /* when the service looks through its places again; 0: it has no reason to */
-    int64_t pause_ns;      /* before that */
+    int64_t ask_ns;   /* no further checkpoint is asked for before */
+    int64_t pass_ns;  /* when the service looks through its places again; 0: it has no reason to */
+    int64_t pause_ns; /* before that */
 
     /* cold_damage.c */
     struct lacked {
@@ -43,7 +43,7 @@ struct member_cold {
         uint8_t *bytes; /* that another member has sent; NULL: none has */
         bool has_key;
         char key[KEY_SHOWN_MAX + sizeof "..."]; /* printable */
-    } *lacked;
+    } * lacked;
     uint32_t lacked_count, lacked_capacity;
     uint32_t condemnations; /* of files, that scrubbing has been told of */
 };

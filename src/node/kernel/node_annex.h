@@ -47,9 +47,9 @@ struct unpacking {
     int (*take)(struct member *member); /* when `gathered` has `wanted` bytes; NULL: no more may come */
     struct buffer gathered, list;
     size_t wanted;
-    uint64_t passed;                    /* bytes that go to the service before that; UINT64_MAX: all */
-    bool has_files; /* the frames do not come, since the directory has their files */
-    size_t listed_at;                   /* of the file whose frames come, in the list */
+    uint64_t passed;  /* bytes that go to the service before that; UINT64_MAX: all */
+    bool has_files;   /* the frames do not come, since the directory has their files */
+    size_t listed_at; /* of the file whose frames come, in the list */
     uint32_t frames_left;
 };
 

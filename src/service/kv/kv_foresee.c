@@ -61,6 +61,19 @@ void kv_fetch_foreseen(struct kv *kv, uint32_t more)
         kv_table_fetch(kv_table_block_of(database->table, foreseen->hashes[foreseen->entries]));
 }
 
+/* A stub leads to a third miss. The next command's entry has arrived by now. */
+void kv_fetch_foreseen_stubs(struct kv *kv)
+{
+    struct kv_foreseen *foreseen = &kv->foreseen;
+    kv_fetch_foreseen(kv, foreseen->step);
+    if (foreseen->entries < ENTRIES_AHEAD)
+        return;
+    const struct entry *entry =
+        kv_table_guess(kv->databases[foreseen->db]->table, foreseen->hashes[foreseen->entries - ENTRIES_AHEAD]);
+    if (entry != NULL && entry->type == TYPE_STRING)
+        __builtin_prefetch(entry_cold_value(entry));
+}
+
 /* Neighbouring commands are mostly in the same database, and all write or all read. */
 void kv_foresee(const void *self, struct span commands)
 {

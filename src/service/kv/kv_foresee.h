@@ -17,5 +17,7 @@ struct kv_foreseen {
 struct kv;
 void kv_foresee(const void *self, struct span commands);
 void kv_fetch_foreseen(struct kv *kv, uint32_t more);
+/* For a probe: as many as for one command. */
+void kv_fetch_foreseen_stubs(struct kv *kv);
 
 #endif

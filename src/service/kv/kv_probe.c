@@ -88,7 +88,7 @@ void kv_probe(const void *self, const struct command *command)
     if (kv->memory.cache.places == 0 || kv->restore.running)
         return;
     if (kv->foreseen.entries < kv->foreseen.count) /* These guesses are no part of the state (kv_foresee.c). */
-        kv_fetch_foreseen((struct kv *)(uintptr_t)self, kv->foreseen.step);
+        kv_fetch_foreseen_stubs((struct kv *)(uintptr_t)self);
     const struct command inner = command_wraps(command->op) ? command_innermost(*command) : *command;
     if (inner.op == OP_EXEC || inner.op == OP_TX_STEP)
         probe_transaction(kv, inner.arguments, inner.op == OP_EXEC ? 1 : TX_STEP_ARGUMENTS);

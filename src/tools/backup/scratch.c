@@ -35,8 +35,8 @@ static const char *path_of_directory(void)
 static void require(bool is_done)
 {
     if (!is_done)
-        moving_fail("the data is larger than the memory, and the rest cannot be kept in %s: %s; %s", path_of_directory(),
-                    strerror(errno),
+        moving_fail("the data is larger than the memory, and the rest cannot be kept in %s: %s; %s",
+                    path_of_directory(), strerror(errno),
                     directory != nullptr ? "make room there" : "name a directory with room for it in TMPDIR");
 }
 

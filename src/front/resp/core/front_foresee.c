@@ -36,13 +36,9 @@ static bool take_command(struct span *input, struct span *key)
     return true;
 }
 
-void front_foresee_keys(struct connection *connection, struct span input)
+static void foresee(const struct connection *connection, const struct span *keys, uint32_t count)
 {
     struct front *front = connection->front;
-    struct span keys[SERVICE_FORESEEN];
-    uint32_t count = 0;
-    while (count < SERVICE_FORESEEN && take_command(&input, &keys[count]))
-        count++;
     if (count < 2)
         return;
     const struct directory *directory = node_directory(front->node);
@@ -54,4 +50,28 @@ void front_foresee_keys(struct connection *connection, struct span input)
             store_u16(front->other.data + at + COMMAND_FLAGS_AT, connection->caller.db);
     }
     node_copy_foresee(front->node, group, buffer_span(&front->other));
+}
+
+void front_foresee_keys(struct connection *connection, struct span input)
+{
+    struct span keys[SERVICE_FORESEEN];
+    uint32_t count = 0;
+    while (count < SERVICE_FORESEEN && take_command(&input, &keys[count]))
+        count++;
+    foresee(connection, keys, count);
+}
+
+bool front_foresees_all(const struct front *front)
+{
+    return (front->parts.attending & front->parts.with_foresee) != 0;
+}
+
+void front_foresee_inputs(const struct connection *first, struct span *inputs, uint32_t count)
+{
+    uint32_t found = 0;
+    for (uint32_t i = 0; i < count && found < SERVICE_FORESEEN; i++) {
+        struct span input = inputs[i];
+        found += take_command(&input, &inputs[found]);
+    }
+    foresee(first, inputs, found);
 }

@@ -39,7 +39,8 @@ static bool lend_string(struct kv *kv, const struct entry *entry, uint64_t hash,
 /* Where the leaf begins in a row of ascending keys. A longer start would make the search read other leaves too. */
 static uint64_t rank_by_key(struct kv *kv, const struct items *row, struct span start)
 {
-    const struct item_key key = {.tail = {start.data, start.size < ITEMS_KEY_START_MIN ? start.size : ITEMS_KEY_START_MIN}};
+    const struct item_key key = {
+        .tail = {start.data, start.size < ITEMS_KEY_START_MIN ? start.size : ITEMS_KEY_START_MIN}};
     struct cold_value *value = items_cold_value_of(row, &key);
     uint64_t rank = 0;
     if (value == nullptr || cold_try_warm(&kv->cold, value))

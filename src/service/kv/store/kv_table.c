@@ -138,14 +138,19 @@ const void *kv_table_slot_of(const struct table *table, uint64_t hash)
     return home_slot(table, hash, &tag);
 }
 
-const void *kv_table_block_of(const struct table *table, uint64_t hash)
+const struct entry *kv_table_guess(const struct table *table, uint64_t hash)
 {
     uint64_t tag;
     const uint64_t *home = home_slot(table, hash, &tag);
     uint64_t slot = *probe(home, tag);
-    if (slot != 0 && slot_tag(slot) == tag)
-        return slot_entry(table->heap, slot);
-    return segment_of(table, hash); /* an insertion may follow, which reads the segment's header */
+    return slot != 0 && slot_tag(slot) == tag ? slot_entry(table->heap, slot) : NULL;
+}
+
+/* Without an entry an insertion may follow, which reads the segment's header. */
+const void *kv_table_block_of(const struct table *table, uint64_t hash)
+{
+    const void *entry = kv_table_guess(table, hash);
+    return entry != NULL ? entry : segment_of(table, hash);
 }
 
 struct entry *kv_table_find(const struct table *table, uint64_t hash, struct span key)

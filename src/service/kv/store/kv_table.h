@@ -62,6 +62,8 @@ struct entry *kv_table_find(const struct table *table, uint64_t hash, struct spa
  * prefetching. The second function reads the slot. */
 const void *kv_table_slot_of(const struct table *table, uint64_t hash);
 const void *kv_table_block_of(const struct table *table, uint64_t hash);
+/* An entry that is likely to have that hash, or NULL. */
+const struct entry *kv_table_guess(const struct table *table, uint64_t hash);
 
 /* Begins to fetch the first lines of an entry at once, instead of one after the other. It may have been freed. Inlined
  * by force: gcc takes a function that only prefetches for one without effect, and may drop its calls. */
