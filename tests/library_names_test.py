@@ -21,7 +21,7 @@ OF_SERVERS = {"--adversary", "--detector", "--gateways", "--hold-level", "--join
               "--log-size", "--logfile", "--memory-limit", "--mirror", "--signatures",
               "--threads", "--vote", "--client-mode", "--cluster-client-port", "--sentinel-master-name",
               "--replica", "--replica-groups", "--site", "--tls-port", "--lease", "--latest", "--mqtt-port",
-              "--max-value-size", "--acl-overwrite", "--etcd-port", "--etcd-tls-port"}
+              "--max-value-size", "--acl-overwrite", "--etcd-port", "--etcd-tls-port", "--disk-limit"}
 
 STRING = re.compile(r'"(?:[^"\\\n]|\\.)*"')
 TYPED = re.compile(r"`[^`]*`")
