@@ -514,11 +514,34 @@ static bool member_waits(const struct node *node, struct text *out)
     return false;
 }
 
+static void add_transfers(const struct node *node, struct text *out)
+{
+    uint64_t fetched = 0, all = 0;
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        const struct adopting *adopting = &node->members[i]->adopting;
+        if (adopting->phase == ADOPT_NONE)
+            continue;
+        fetched += adopting->phase == ADOPT_FETCH ? adopting->have : adopting->head.size;
+        all += adopting->head.size;
+    }
+    if (all >> 20 == 0)
+        return;
+    text_add(out, ". Of the checkpoints that are on their way, it has ");
+    text_add_u64(out, fetched >> 20);
+    text_add(out, " of ");
+    text_add_u64(out, all >> 20);
+    text_add(out, " MiB");
+}
+
 bool node_waits(const struct node *node, char *out, size_t size)
 {
     struct text text = text_begin(out, size);
-    if (!node->arriving)
-        return member_waits(node, &text);
+    if (!node->arriving) {
+        bool waits = member_waits(node, &text);
+        if (waits)
+            add_transfers(node, &text);
+        return waits;
+    }
     uint32_t members = 0, news = 0;
     for (uint32_t i = 0; i < node->peer_count; i++) {
         members += is_member(node, &node->peers[i]);

@@ -134,7 +134,7 @@ static void resident_bytes_are_few_and_about_what_stays(void **)
 static void the_memory_bounds_the_resident_bytes(void **)
 {
     unsigned count = fill("SET key:# ~", UINT32_MAX);
-    assert_non_null(strstr(run("SET more ~~", 0), "bytes that the nodes' memory allows"));
+    assert_non_null(strstr(run("SET more ~~", 0), "bytes of memory for keys and small values"));
     assert_in_range(resident_bytes(), SHARE - 2000, SHARE);
     assert_true(kv_bytes(cold->kv) > 8 * SHARE);
     /* Values that become too short to go cold need more. */
@@ -154,7 +154,8 @@ static void the_smallest_disk_bounds_the_logical_bytes(void **)
     for (size_t i = 0; i < sizeof writes / sizeof writes[0]; i++)
         assert_string_equal(run(writes[i], 0),
                             "-OOM command not allowed: it needs more than the 5242880 bytes of data that the nodes' "
-                            "disks allow for this group; delete keys, or give the nodes more disk space|");
+                            "disks allow for this group; delete keys, or give the nodes more disk space "
+                            "(see --disk-limit)|");
     assert_int_equal(cold->kv->memory.wanted_bytes, 0);
 
     grant(2, (struct memory_grant){.disk = 3 * MIB});
