@@ -72,7 +72,7 @@ def tools_of_a_node():
 
 def backup_of_a_full_node():
     port, keys = free_ports(1), 0
-    command = [PROGRAM, "server", "--data", "full", "--listen", f"127.0.0.1:{port}"]
+    command = [PROGRAM, "server", "--data", "full", "--listen", f"127.0.0.1:{port}", "--disk-limit", "1mb"]
     with subprocess.Popen(command, preexec_fn=limit, stderr=subprocess.DEVNULL) as node:
         try:
             client = until("the node listens", lambda: connect(port))

@@ -242,7 +242,7 @@ def main():
         a_large_request_gets_a_large_answer(first.port)
         waiters_and_steps_ask_for_room(cluster, first.port)
     resize_container(16 * CONTAINER)
-    with running(protocol, "--memory-limit", str(LIMIT_OF_SMALL), "--disk-limit", "1mb") as (cluster, nodes):
+    with running(protocol, "--memory-limit", str(LIMIT_OF_SMALL)) as (cluster, nodes):
         cluster.gateway.kill()
         cluster.gateway.arguments = [word.replace(str(LIMIT_OF_SMALL), "8gb") for word in cluster.gateway.arguments]
         cluster.start(cluster.gateway)

@@ -85,7 +85,7 @@ class SoakCluster:
         self.survivals, self.environment = survivals, environment
         self.memory_limit, self.disk_size = (256 << 20) + 400 * keys, (512 << 20) + 400 * keys
         if padding:
-            self.memory_limit, self.disk_size = keys * padding // 6, self.disk_size + 6 * keys * padding
+            self.memory_limit, self.disk_size = keys * padding // 6, self.disk_size + 7 * keys * padding
         self.options = ["--memory-limit", str(self.memory_limit), "--log-size", "16mb", "--lease", "500ms",
                         "--threads", "2", "--poll-time", "0", "--etcd-history", "20000", "--protected-mode", "no",
                         "--client-mode", "standalone"]
