@@ -91,7 +91,7 @@ def exercise(server, port, data):
     client = Client(port)
     assert "is damaged" in client("GET string:7")
     until("the error names the key", lambda: "string:7" in client("GET string:7"))
-    assert client("SET string:7 " + value(7), "GET string:7") == ["OK", value(7)]
+    assert client("SET string:7 " + value(7)) == "OK" and client("GET string:7") == value(7)
 
     server.kill()
     write_files(saved)
