@@ -23,7 +23,8 @@ def create(cluster, name, leader):
 
 
 def main():
-    OPTIONS.extend(["--memory-limit", str(LIMIT), "--disk-limit", "1mb", "--heartbeat", "300ms", "--election-timeout", "1500ms"])
+    OPTIONS.extend(["--memory-limit", str(LIMIT), "--disk-limit", "1mb", "--heartbeat", "300ms",
+                    "--election-timeout", "1500ms"])
     with tempfile.TemporaryDirectory(prefix="lockstep-freed-") as root:
         cluster = Cluster(root, "raft")
         try:

@@ -125,7 +125,8 @@ def complete_checkpoints(cluster, nodes):
 
 def main():
     make_nodes_patient()
-    with tempfile.TemporaryDirectory() as folder, Cluster(folder, "raft", "--memory-limit", str(LIMIT), "--disk-limit", "1mb") as cluster:
+    with tempfile.TemporaryDirectory() as folder, \
+            Cluster(folder, "raft", "--memory-limit", str(LIMIT), "--disk-limit", "1mb") as cluster:
         keys = fill(cluster)
         check_peaks(cluster, "full")
 

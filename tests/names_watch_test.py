@@ -167,7 +167,8 @@ def main():
     with tempfile.TemporaryDirectory() as folder, NamesCluster(folder) as cluster:
         check_drop_is_told(cluster)
         check_waiter_of_dropped_group(cluster)
-    with tempfile.TemporaryDirectory() as folder, NamesCluster(folder, "raft", "--memory-limit", "128mb", "--disk-limit", "1mb") as cluster:
+    with tempfile.TemporaryDirectory() as folder, \
+            NamesCluster(folder, "raft", "--memory-limit", "128mb", "--disk-limit", "1mb") as cluster:
         check_large_deletion(cluster.etcd_ports[0], early=1200)
         check_many_streams(cluster.etcd_ports[0])
         remote = without_copy(cluster)

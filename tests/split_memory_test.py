@@ -64,7 +64,8 @@ class Writer(threading.Thread):
 
 def main():
     with tempfile.TemporaryDirectory() as folder:
-        cluster = Cluster(folder, "raft", "--memory-limit", f"{LIMIT_MIB}mb", "--disk-limit", "1mb", "--log-size", "16mb")
+        cluster = Cluster(folder, "raft", "--memory-limit", f"{LIMIT_MIB}mb", "--disk-limit", "1mb",
+                          "--log-size", "16mb")
         operator = Operator(cluster, lambda number: [])
         with cluster:
             port = cluster.ports[0]

@@ -145,7 +145,8 @@ def check_top(first, second):
 
 def a_cluster_falls_apart(folder):
     disk = "--memory-limit", "512mb", "--disk-limit", "4gb"  # so that its metrics exist on any machine
-    with cluster(folder, Network(0), "--cluster-name", 'a"b\\c', "--request-timeout", "20s", *disk) as (one, two, three):
+    with cluster(folder, Network(0), "--cluster-name", 'a"b\\c', "--request-timeout", "20s",
+                 *disk) as (one, two, three):
         assert "[+]linearizable_read ok\n" in one.get("/readyz?verbose")[1]
         check_metrics(one)
         check_with_promtool(folder, one)

@@ -28,9 +28,9 @@ void node_limit_services(struct node *node, uint64_t bytes);
 
 /* The most data that a group may ever have, as its log says. A cap counts (memory/node_cap.c). 0: not known. */
 struct node_shares {
-    uint64_t group_bytes; /* what its members allow together */
-    uint64_t own_bytes;   /* what this node allows */
-    uint64_t disk_bytes;  /* 0, or the limit of the logical bytes; the two above then limit `resident_bytes` */
+    uint64_t group_bytes;    /* what its members allow together */
+    uint64_t own_bytes;      /* what this node allows */
+    uint64_t disk_bytes;     /* 0, or the limit of the logical bytes; the two above then limit `resident_bytes` */
     uint64_t own_disk_bytes; /* what this node allows of that */
     uint64_t resident_bytes, coolable_bytes;
     bool refuses; /* writes have been refused for lack of room, and no room has been made since */

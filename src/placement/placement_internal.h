@@ -29,7 +29,7 @@ struct account {
     int64_t weight, leading; /* the sums over its copies, and over the groups that it leads */
     uint64_t arriving_bytes, leaving_bytes;
     uint64_t resident_bytes; /* of its copies and of what arrives */
-    uint64_t run_bytes; /* for placement_merge.c */
+    uint64_t run_bytes;      /* for placement_merge.c */
     uint32_t arrivals;
     bool exhausted; /* no step from it was found in this call */
     /* For the search in placement_leaders.c. */

@@ -150,7 +150,9 @@ static enum part_origin origin_decode(uint16_t told)
 void checkpoint_head_encode(const struct checkpoint_head *head, uint8_t out[FILE_HEAD_SIZE])
 {
     memset(out, 0, FILE_HEAD_SIZE);
-    store_u16(out + 4, head->base.index != 0 ? VERSION_INCREMENT : head->annex.size != 0 ? VERSION_ANNEXED : VERSION_WHOLE);
+    store_u16(out + 4, head->base.index != 0   ? VERSION_INCREMENT
+                       : head->annex.size != 0 ? VERSION_ANNEXED
+                                               : VERSION_WHOLE);
     store_u16(out + 6, origin_encode(head->origin));
     store_u64(out + 8, HEAD_MAGIC);
     store_u32(out + 16, head->group);
@@ -188,7 +190,8 @@ static bool annex_is_sane(const struct checkpoint_head *head, uint16_t version)
         return head->annex.size == 0 && head->annex.list_size == 0;
     uint64_t own = checkpoint_own_size(head);
     return head->annex.size > 0 && head->annex.size < head->size && head->size % FRAME_CONTENT == 0 &&
-           own % FRAME_CONTENT == 0 && head->annex.list_size <= own && head->annex.list_at <= own - head->annex.list_size;
+           own % FRAME_CONTENT == 0 && head->annex.list_size <= own &&
+           head->annex.list_at <= own - head->annex.list_size;
 }
 
 int checkpoint_head_decode(const uint8_t in[FILE_HEAD_SIZE], struct checkpoint_head *out)

@@ -121,9 +121,9 @@ struct span checkpoint_list(const struct checkpoint_writer *writer);
 /* ---- reading one ---- */
 /* Finds the youngest valid checkpoint of the group and removes leftovers (temporary files, old ones). 0,
  * ERROR_NOT_FOUND (there is none), ERROR_CORRUPT (files are there but none is valid), ERROR_WRONG_CLUSTER,
- * ERROR_VERSION; `why` then says which file. All of its content is verified, but for an annex. When the youngest is damaged, this is the
- * one before it, `why` names those that are damaged, and nothing is removed: the caller sees from keep_from whether the
- * log still reaches back so far. */
+ * ERROR_VERSION; `why` then says which file. All of its content is verified, but for an annex. When the youngest is
+ * damaged, this is the one before it, `why` names those that are damaged, and nothing is removed: the caller sees from
+ * keep_from whether the log still reaches back so far. */
 int checkpoint_latest(struct heap *heap, struct disk *disk, uint64_t cluster, uint32_t group,
                       struct checkpoint_head *head, char *why, size_t why_size);
 /* Sets the files of the group with a higher index aside (aside.h): those that checkpoint_latest found damaged.

@@ -188,7 +188,8 @@ bool value_files_from(const struct value_files *files, uint32_t number, struct v
     if (rank == files->figures.files)
         return false;
     const struct value_file *file = &files->list[rank];
-    *out = (struct value_file_status){file->number, file->name, file->written_bytes, file->is_condemned, file->is_listed};
+    *out = (struct value_file_status){file->number, file->name, file->written_bytes, file->is_condemned,
+                                      file->is_listed};
     return true;
 }
 

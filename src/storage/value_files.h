@@ -1,8 +1,8 @@
 /* The *value files* of one member, which hold its cold values (contract/cold.h). value_format.h has their format.
  *
  * Values are appended first to a *batch* in memory, which is then written durably in one piece. One batch is being
- * filled while another is with the disk. A *place* is the number of a file and an offset in it. Numbers last only as long
- * as the process, which uses none twice. A start never appends to an old file.
+ * filled while another is with the disk. A *place* is the number of a file and an offset in it. Numbers last only as
+ * long as the process, which uses none twice. A start never appends to an old file.
  *
  * A file counts the bytes of its places that have not been released. When none are left it is removed, unless a
  * checkpoint may list it: then it is *retired*, and a sweep removes it later (value_keep.h). If much of all space is
@@ -24,7 +24,7 @@ struct value_home {
     bool waits;          /* batches are written at once, because no completion would be heard of in time */
     uint32_t last_number, last_owner;
     uint32_t file_count, removals; /* of all members; those are with the disk */
-    uint8_t *scratch;    /* for reads */
+    uint8_t *scratch;              /* for reads */
     void *scratch_block;
     struct value_window { /* value_read.c */
         uint32_t number;
@@ -43,10 +43,10 @@ struct value_figures {
     uint64_t retired_bytes; /* that are on the disk beside those, only for checkpoints */
     uint32_t files, leaving_files;
     uint32_t condemnations; /* so far */
-    bool is_filling; /* values have been put that are not yet with the disk */
-    bool is_removing; /* some file of the node */
-    bool is_writing; /* a completion will come */
-    int failure;     /* of a batch's write, or 0. The batch stays in memory until value_files_flush tries again */
+    bool is_filling;        /* values have been put that are not yet with the disk */
+    bool is_removing;       /* some file of the node */
+    bool is_writing;        /* a completion will come */
+    int failure; /* of a batch's write, or 0. The batch stays in memory until value_files_flush tries again */
 };
 
 void value_home_free(struct value_home *home);

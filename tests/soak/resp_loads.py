@@ -186,7 +186,8 @@ class Bulk(Load):
         names = self.names(batch)
         values = connection(["MGET", *names])
         version = (values[0] or "")[:20]
-        assert values == [self.value(name, version) for name in names], f"batch {batch} is incomplete or mixed: {values}"
+        assert values == [self.value(name, version) for name in names], \
+            f"batch {batch} is incomplete or mixed: {values}"
         return int(version)
 
     def fill(self):

@@ -2,9 +2,9 @@
  *
  * Small durable writes on a fast disk are done at once, on the loop: submit() returns DISK_DONE, and nothing had to be
  * woken. Large ones, and all of them while the loop is spared or the disk is slow by a moving average of what was
- * measured, go to a thread, in order. Allocations, buffered writes, writes to value files, syncs, renames and removals go
- * to a second thread,
- * so that no log write waits behind them. Reads that are submitted go to the kernel together (disk_reads.h).
+ * measured, go to a thread, in order. Allocations, buffered writes, writes to value files, syncs, renames and removals
+ * go to a second thread, so that no log write waits behind them. Reads that are submitted go to the kernel together
+ * (disk_reads.h).
  *
  * An old file of a long log is opened again when it is used (disk_table.h). If the process can then get no descriptor
  * even by closing all other files of the log, that use fails with ERROR_BUSY. */

@@ -122,9 +122,8 @@ int disk_file_open(int directory, const char *name, bool create, bool *synced)
 {
     int flags = O_RDWR | O_CLOEXEC | (create ? O_CREAT : 0);
     *synced = disk_name_is_log(name);
-    int fd = *synced || disk_name_is_values(name)
-                 ? open_direct(directory, name, flags | (*synced ? O_DSYNC : 0))
-                 : private_open(directory, name, flags);
+    int fd = *synced || disk_name_is_values(name) ? open_direct(directory, name, flags | (*synced ? O_DSYNC : 0))
+                                                  : private_open(directory, name, flags);
     if (fd < 0)
         return open_error();
     /* The door promises that a created file's name is durable when open returns; a temporary one is renamed later. */

@@ -108,11 +108,11 @@ static uint64_t start_of(const struct node *node)
 static void make_home(struct node *node)
 {
     const struct node_options *options = node->options;
-    cold_of(node)->home = (struct value_home){
-        .disk = node->disk,
-        .heap = node->heap,
-        .start = start_of(node),
-        .file_bytes = smaller(larger(options->wal_segment_bytes, FILE_BYTES_MIN), FILE_BYTES_MAX)};
+    cold_of(node)->home =
+        (struct value_home){.disk = node->disk,
+                            .heap = node->heap,
+                            .start = start_of(node),
+                            .file_bytes = smaller(larger(options->wal_segment_bytes, FILE_BYTES_MIN), FILE_BYTES_MAX)};
     cold_of(node)->fetches.heap = node->heap;
     cold_of(node)->fetches.disk = node->disk;
 }
@@ -127,7 +127,8 @@ static void open_door(struct member *member)
         return;
     cold->open[cold->open_count++] = (struct open_files){member->values, member};
     struct cold_door *door = &member_cold_of(member)->door;
-    *door = (struct cold_door){member, put, cold_read, want, release, is_leaving, cold_try_read, cold_lack, keep, claim};
+    *door = (struct cold_door){member,     put,           cold_read, want, release,
+                               is_leaving, cold_try_read, cold_lack, keep, claim};
     member->memory->cache.door = door;
     member->memory->cache.heap_bytes = UINT64_MAX;
 }
@@ -136,8 +137,8 @@ static void open_door(struct member *member)
 static void limit_cache(struct member *member, uint64_t planned_bytes)
 {
     cold_of(member->node)->home.start = start_of(member->node);
-    member->memory->cache.heap_bytes =
-        smaller(member->node->options->cache.heap_bytes, planned_bytes != 0 ? planned_bytes : UINT64_MAX);
+    member->memory->cache.heap_bytes = smaller(member->node->options->cache.heap_bytes,
+                                               planned_bytes != 0 ? planned_bytes : UINT64_MAX);
     member->memory->cache.value_bytes_min = member->node->options->cache.value_bytes_min;
 }
 

@@ -465,7 +465,8 @@ static int begin_file(struct member *member, const struct chunk *chunk)
                                            .size = chunk->size,
                                            .digest = chunk->digest,
                                            .origin = PART_ADOPTED,
-                                           .sealed = !group_can(member->spec)->checkpoint_alone || state->seal.size != 0,
+                                           .sealed = !group_can(member->spec)->checkpoint_alone ||
+                                                     state->seal.size != 0,
                                            .seal = state->seal};
     if (chunk->annex_size > 0 && member->values != NULL && !state->head.sealed)
         state->head.annex = (typeof(state->head.annex)){chunk->annex_size, chunk->list_at, chunk->list_size};

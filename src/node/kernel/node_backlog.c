@@ -1,9 +1,10 @@
 /* Back-pressure for the log that several groups share. It is as long as the group that keeps most of it needs.
  *
- * It should not pass the *limit*, which is the log's size, or one and a half times the size of all checkpoints. The last
- * part of the limit is given out only as the groups write their checkpoints, or as a split copies its parent's log. The
- * *backlog* expresses both in one number: the log's length, plus the average of what the groups keep in its oldest part
- * of that size. So it rises with each new segment, and falls a little with each group that has had its turn.
+ * It should not pass the *limit*, which is the log's size, or one and a half times the size of all checkpoints. The
+ * last part of the limit is given out only as the groups write their checkpoints, or as a split copies its parent's
+ * log. The *backlog* expresses both in one number: the log's length, plus the average of what the groups keep in its
+ * oldest part of that size. So it rises with each new segment, and falls a little with each group that has had its
+ * turn.
  *
  * The nearer the backlog comes to the limit, the fewer large writes the node admits at once (node_admission.c). Holding
  * alone would come too late, since it holds only what is in the log already, and each group has its own writes there.

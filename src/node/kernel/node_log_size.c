@@ -59,8 +59,7 @@ static bool may_tell(const struct member *member, uint64_t cut)
         return true;
     if (state->failures == 0)
         return cut > state->told;
-    return passed_ns >= FULL_RETRY_MS * NS_PER_MS &&
-           node->disk->room(node->disk) >= member_checkpoint_bytes(member);
+    return passed_ns >= FULL_RETRY_MS * NS_PER_MS && node->disk->room(node->disk) >= member_checkpoint_bytes(member);
 }
 
 static uint64_t tell_cut(struct member *member, uint64_t cut)
@@ -131,8 +130,7 @@ void node_checkpoint_ask(struct node *node, uint32_t group)
 static bool is_long_to_replay(struct member *member)
 {
     struct service_memory *memory = member->memory;
-    if (memory == NULL || memory->work < REPLAY_STEPS_MAX ||
-        memory->work < member_checkpoint_bytes(member) / 2 ||
+    if (memory == NULL || memory->work < REPLAY_STEPS_MAX || memory->work < member_checkpoint_bytes(member) / 2 ||
         rule_is_off(member->spec, SAFEGUARD_WORK_CHECKPOINT))
         return false;
     memory->work /= 2; /* if the member does not make one now, it is asked again later */

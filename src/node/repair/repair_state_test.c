@@ -122,8 +122,9 @@ static void an_empty_shard_is_made_of_default_without_its_keys(void **state)
     struct backup_offer offer;
     struct buffer command = {.heap = heap}, reply = command;
     assert_int_equal(node_backup_offer(node_at(1), DEFAULT, &offer), OK);
-    struct revival *revival = revival_create(&(struct archive_base){.origin = offer.origin},
-                                             &(struct revival_memory){heap_create_system, .region_free = heap_destroy_system, .command_bytes_max = 0});
+    struct revival *revival = revival_create(
+        &(struct archive_base){.origin = offer.origin},
+        &(struct revival_memory){heap_create_system, .region_free = heap_destroy_system, .command_bytes_max = 0});
     size_t at = command_begin(&command, OP_SET, 0, 2);
     assert_true(command_argument(&command, span_string("b")) &&
                 command_argument(&command, span_of(value, sizeof value)));

@@ -23,7 +23,16 @@ enum { MARKS_KEPT_MIN = 64, MARKS_KEPT_MAX = 1024, VOTER_MARKS_OPEN_MAX = 8, MAR
 /* ---- files ---- */
 
 /* The small ones come first. A standby's point has the format of a checkpoint (storage/checkpoint_point.h). */
-enum file_kind { FILE_IDENTITY, FILE_INVENTORY, FILE_GROUPS, FILE_JOINED, FILE_CHECKPOINT, FILE_SEGMENT, FILE_POINT, FILE_VALUES };
+enum file_kind {
+    FILE_IDENTITY,
+    FILE_INVENTORY,
+    FILE_GROUPS,
+    FILE_JOINED,
+    FILE_CHECKPOINT,
+    FILE_SEGMENT,
+    FILE_POINT,
+    FILE_VALUES
+};
 
 struct scrub_file {
     enum file_kind kind;

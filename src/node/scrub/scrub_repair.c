@@ -1,7 +1,7 @@
 /* Replacing a damaged file.
  *
- * Apart from cold values, all that a running node has on its disk it has in memory too, or has executed. So it needs no other node for this,
- * goes on serving, and a cluster of one is repaired like any other:
+ * Apart from cold values, all that a running node has on its disk it has in memory too, or has executed. So it needs no
+ * other node for this, goes on serving, and a cluster of one is repaired like any other:
  *
  *   - A small file is written again.
  *   - A checkpoint is removed once a new one is durable that owes nothing to the old files.
@@ -99,8 +99,8 @@ static bool replace_values(struct node *node, const struct repair *repair)
     if (member == NULL || member->values == NULL)
         return true;
     member_wake(member);
-    if (value_files_condemn(member->values, value_files_number_of(member->values, name)) || member->adopting.phase != ADOPT_NONE ||
-        member->checkpointing.writer != NULL)
+    if (value_files_condemn(member->values, value_files_number_of(member->values, name)) ||
+        member->adopting.phase != ADOPT_NONE || member->checkpointing.writer != NULL)
         return false;
     if (value_keep_is_listed(member->values, member->checkpoint_index, name)) {
         member->checkpoint_is_damaged = true;
@@ -217,11 +217,11 @@ void scrub_repair_turn(struct node *node)
         scrub->counters.repaired_files++;
         scrub_file_name(&repair.file, name);
         scrub_report(node, SCRUB_REPAIRED, node->options->id, "node %u has %s %s", (unsigned)node->options->id,
-                     repair.file.kind <= FILE_JOINED  ? "rewritten the file"
-                     : repair.file.kind == FILE_POINT ? "no more use for the file"
+                     repair.file.kind <= FILE_JOINED   ? "rewritten the file"
+                     : repair.file.kind == FILE_POINT  ? "no more use for the file"
                      : repair.file.kind == FILE_VALUES ? "moved all values out of the file"
-                     : is_spare                       ? "removed the spare segment"
-                                                      : "written a checkpoint that replaces",
+                     : is_spare                        ? "removed the spare segment"
+                                                       : "written a checkpoint that replaces",
                      name);
     }
     scrub->repair_count = left;

@@ -22,7 +22,8 @@ static struct service_slice slice(void *self, struct service_place from, uint64_
 {
     const struct tally *tally = self;
     uint64_t digest = from.position == TOTAL_AT ? (uint64_t)tally->total : from.position == TICKS_AT ? tally->ticks : 0;
-    return (struct service_slice){digest, bytes, from.position + 1 == slice_count, .next = {.position = from.position + 1}};
+    return (struct service_slice){digest, bytes, from.position + 1 == slice_count,
+                                  .next = {.position = from.position + 1}};
 }
 
 static struct machine *at(uint32_t id)

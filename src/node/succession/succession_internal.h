@@ -65,7 +65,7 @@ enum succession_message {
     FILL_FEED = 11, /* from here on they are for followers, so they need no proofs */
     READ_ASK,
     READ_INDEX,
-    SAY_SUSPENDED, /* of a seat. It can only hasten its sender's LEAVE */
+    SAY_SUSPENDED,          /* of a seat. It can only hasten its sender's LEAVE */
     SUCCESSION_MESSAGES_END /* which the kernel uses for chunks */
 };
 

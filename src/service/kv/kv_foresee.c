@@ -68,8 +68,8 @@ void kv_fetch_foreseen_stubs(struct kv *kv)
     kv_fetch_foreseen(kv, foreseen->step);
     if (foreseen->entries < ENTRIES_AHEAD)
         return;
-    const struct entry *entry =
-        kv_table_guess(kv->databases[foreseen->db]->table, foreseen->hashes[foreseen->entries - ENTRIES_AHEAD]);
+    const struct entry *entry = kv_table_guess(kv->databases[foreseen->db]->table,
+                                               foreseen->hashes[foreseen->entries - ENTRIES_AHEAD]);
     if (entry != NULL && entry->type == TYPE_STRING)
         __builtin_prefetch(entry_cold_value(entry));
 }

@@ -8,7 +8,7 @@
  * at which a slice begins and ends. */
 #include "service/kv/kv_state.h"
 
-enum { ENTRY_COST_BYTES = 64, ITEM_COST_BYTES = 16 }; /* beside their own bytes */
+enum { ENTRY_COST_BYTES = 64, ITEM_COST_BYTES = 16 };                   /* beside their own bytes */
 enum { HASHED_STRING_BYTES_MAX = 1 << 20, WHOLE_ROW_BYTES_MAX = 4096 }; /* which a slice does not cut */
 #define NOTHING_LEFT UINT64_MAX
 
@@ -125,7 +125,8 @@ struct service_slice kv_slice(void *self, struct service_place from, uint64_t by
     struct service_slice slice = {.digest = (uint64_t)kv->now_ns, .next = from};
     if (from.table == 0 && from.position == 0 && from.offset == 0)
         slice.digest += kv_gone_digest(kv);
-    while (slice.next.table < KV_ALL_DATABASES && slice.bytes < bytes && take_database(kv, bytes, from.by_hashes, &slice))
+    while (slice.next.table < KV_ALL_DATABASES && slice.bytes < bytes &&
+           take_database(kv, bytes, from.by_hashes, &slice))
         slice.next = (struct service_place){.table = slice.next.table + 1};
     slice.is_last = slice.next.table >= KV_ALL_DATABASES;
     slice.next.by_hashes = from.by_hashes;

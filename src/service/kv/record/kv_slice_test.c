@@ -104,7 +104,8 @@ static void any_place_may_be_asked_for(void **state)
     struct kv_test *test = filled();
     assert_true(kv_service.slice(test->kv, (struct service_place){.table = UINT32_MAX}, 1).is_last);
     for (uint64_t position = 0, step = 0; step < 64; step++, position = 2 * position + 1)
-        (void)kv_service.slice(test->kv, (struct service_place){0, position, UINT64_MAX - step, step % 2 == 0}, 1 << 20);
+        (void)kv_service.slice(test->kv, (struct service_place){0, position, UINT64_MAX - step, step % 2 == 0},
+                               1 << 20);
     kv_test_free(test);
 }
 

@@ -184,7 +184,8 @@ bool items_lend(const struct items *items, uint64_t rank, uint64_t count, uint64
     struct items_cursor cursor = items_from(items, rank);
     for (struct item item; cursor.rank < rank + count && !items_is_tree(&block) && items_next(&cursor, &item);)
         items_insert(&block, items_count(&block), &(struct item_key){.tail = item.key}, item.value);
-    bool is_lent = !items_is_tree(&block) && digest_of(block.root, pool->cold->hash_key) == hash &&
+    bool is_lent = block.root != nullptr && !items_is_tree(&block) &&
+                   digest_of(block.root, pool->cold->hash_key) == hash &&
                    buffer_append(out, block.root, sizeof(struct item_leaf) + (size_t)bytes_below(block.root));
     items_clear(&block);
     pool->usage = usage;

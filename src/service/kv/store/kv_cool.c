@@ -93,7 +93,8 @@ static bool may_cool(const struct kv *kv, const struct entry *entry, uint64_t by
     const struct items row = entry_items_view(kv, entry);
     if (bytes < kv->memory.cache.value_bytes_min || (entry->version > kv->cold.cooling.index && !items_is_tree(&row)))
         return false;
-    return entry->type != TYPE_STRING || kv->checkpoint.value.bytes.size == 0 || kv->checkpoint.value.bytes.data != entry_value(entry).data;
+    return entry->type != TYPE_STRING || kv->checkpoint.value.bytes.size == 0 ||
+           kv->checkpoint.value.bytes.data != entry_value(entry).data;
 }
 
 /* ---- the pass ---- */

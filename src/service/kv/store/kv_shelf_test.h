@@ -93,7 +93,8 @@ static uint64_t claim(void *, uint64_t place, size_t size)
 
 static const struct cold_door *shelf_open(struct heap *heap, uint64_t seed)
 {
-    static const struct cold_door door = {nullptr, put, read_value, want, release, is_leaving, try_read, lack, keep, claim};
+    static const struct cold_door door = {nullptr,    put,      read_value, want, release,
+                                          is_leaving, try_read, lack,       keep, claim};
     memset(&shelf, 0, sizeof shelf);
     shelf.heap = shelf.lacked.heap = heap;
     random_seed(&shelf.dice, seed);
