@@ -20,12 +20,13 @@ static struct {
 } run;
 
 /* These fill the memory themselves, take a refusal for a loss, have larger values than a command may hold here, or run
- * a node that has no value files. `oversized` leaves itself out beside shards. */
+ * a node that has no value files. `oversized` leaves itself out beside shards. Between distant nodes, a split of so
+ * much data in the small pieces of this world takes longer than a run may last. */
 static bool is_left_out(const struct mix *mix)
 {
     return (mix->features & (FEATURE_BIT(memory) | FEATURE_BIT(reserves) | FEATURE_BIT(large) | FEATURE_BIT(mqtt) |
                              FEATURE_BIT(backups))) != 0 ||
-           (mix_has(mix, FEATURE_oversized) && !mix_has(mix, FEATURE_shards));
+           mix_has(mix, mix_has(mix, FEATURE_shards) ? FEATURE_distance : FEATURE_oversized);
 }
 
 static void configure(struct mix *mix)
