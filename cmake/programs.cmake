@@ -32,6 +32,9 @@ lockstep_module(admin DIR src/admin DEPENDS host_real LIBRARIES PkgConfig::JANSS
 lockstep_module(tools DIR src/tools EXCEPT "^src/tools/(main|lessons)\\.c$" DEPENDS admin trace http
   LIBRARIES PkgConfig::SYSTEMD PkgConfig::ZSTD ${CMAKE_DL_LIBS} TESTS_NEED lab library)
 add_dependencies(lockstep_tools lockstep_commit)
+if(LOCKSTEP_ADVERSARY)
+  set_source_files_properties(src/tools/copy/tape_record.c PROPERTIES COMPILE_DEFINITIONS LOCKSTEP_ADVERSARY)
+endif()
 
 add_executable(lockstep src/tools/main.c src/tools/lessons.c)
 target_link_libraries(lockstep PRIVATE lockstep_tools)

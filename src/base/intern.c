@@ -54,6 +54,15 @@ uint32_t intern_id(struct intern *intern, struct span bytes)
     return id;
 }
 
+uint32_t intern_find(const struct intern *intern, struct span bytes)
+{
+    uint64_t hash = hash_keyed(HASH_KEY, bytes.data, bytes.size);
+    for (uint32_t known; (known = map_get(&intern->ids, hash)) != MAP_NONE; hash++)
+        if (span_equal(intern_span(intern, known), bytes))
+            return known;
+    return INTERN_NONE;
+}
+
 uint32_t intern_integer(struct intern *intern, int64_t number)
 {
     char text[NUMBER_INTEGER_SIZE_MAX];

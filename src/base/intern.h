@@ -38,6 +38,8 @@ void intern_clear(struct intern *intern);
 
 /* The id of these bytes, which are copied when they are new; INTERN_NONE when the heap is full. */
 uint32_t intern_id(struct intern *intern, struct span bytes);
+/* INTERN_NONE for bytes that are new. */
+uint32_t intern_find(const struct intern *intern, struct span bytes);
 /* The id of the decimal text of a number. */
 uint32_t intern_integer(struct intern *intern, int64_t number);
 /* The id of these two strings one after the other. */

@@ -54,6 +54,7 @@ enum member_moment {
     MEMBER_SAVE_BEGUN,   /* of a checkpoint */
     MEMBER_SAVED,        /* the checkpoint is durable */
     MEMBER_LOADING,      /* its service has taken a piece of a checkpoint, or is to give one outside of any turn */
+    MEMBER_TIDYING,      /* it is at a node without turns, and should do now what those would */
     MEMBER_REPLACED,     /* its whole state has been replaced, and a part may now give it another role */
     MEMBER_LOADED,       /* its state is that of a checkpoint, its own or another member's */
     MEMBER_ADOPTED,      /* after MEMBER_LOADED, if the checkpoint was another member's */

@@ -35,6 +35,7 @@ static const struct subcommand *const commands[] = {
     &cli_recover,
     &cli_import,
     &cli_export,
+    &cli_follow,
     &cli_bench,
     &cli_version,
     &cli_help,

@@ -32,4 +32,14 @@ const char *reach_take(void *field, const struct option *option, const char *val
 const char *reach_take_port(void *field, const struct option *option, const char *value);
 const char *reach_take_addresses(void *field, const struct option *option, const char *value);
 
+/* For another server than the cluster, which the option --`name` names. `field` is its struct reach. */
+/* clang-format off */
+#define OTHER_TLS_OPTION(type, name, field, what, value)                                                               \
+    {name "-" #what, 0, OPTION_TEXT, value, OPTION_AT(type, field.what), 1,                                            \
+     .help = "like --" #what ", for the server of --" name}
+#define OTHER_TLS_OPTIONS(type, name, field)                                                                           \
+    OTHER_TLS_OPTION(type, name, field, cacert, "FILE"), OTHER_TLS_OPTION(type, name, field, cert, "FILE"),            \
+    OTHER_TLS_OPTION(type, name, field, key, "FILE"), OTHER_TLS_OPTION(type, name, field, sni, "NAME")
+/* clang-format on */
+
 #endif

@@ -276,6 +276,17 @@ static void rest_after_round(struct member *member, int64_t took_ns)
         marking->begin_ns = begin_ns;
 }
 
+enum marker_phase member_marker_outcome(struct member *member, int64_t time_ns, struct span bytes)
+{
+    const struct marking *marking = marking_of(member);
+    struct bundle bundle;
+    enum marker_phase phase = bundle_open(bytes, &bundle) ? look_into(member, &bundle) : MARKER_GIVEN_UP;
+    if (time_ns - marking->last.time_ns >= marker_patience_ns(&marking->last) ||
+        (phase == MARKER_OPEN && marking->held.size + bytes.size > HELD_BYTES_MAX))
+        return MARKER_GIVEN_UP;
+    return phase;
+}
+
 bool member_marker_holds(struct member *member, uint64_t index, int64_t time_ns, struct span bytes)
 {
     struct marking *marking = marking_of(member);
@@ -283,10 +294,7 @@ bool member_marker_holds(struct member *member, uint64_t index, int64_t time_ns,
     struct bundle bundle;
     if (marker->index == 0)
         marker->index = index - 1;
-    enum marker_phase phase = bundle_open(bytes, &bundle) ? look_into(member, &bundle) : MARKER_GIVEN_UP;
-    if (time_ns - marker->time_ns >= marker_patience_ns(marker) ||
-        (phase == MARKER_OPEN && marking->held.size + bytes.size > HELD_BYTES_MAX))
-        phase = MARKER_GIVEN_UP;
+    enum marker_phase phase = member_marker_outcome(member, time_ns, bytes);
     if (phase == MARKER_ENDED)
         rest_after_round(member, time_ns - marker->time_ns);
     if (phase != MARKER_OPEN)
@@ -295,7 +303,7 @@ bool member_marker_holds(struct member *member, uint64_t index, int64_t time_ns,
         return false;
     hold(&marking->held, index, time_ns, bytes);
     member->held_after = marker->index;
-    member->state_index = index + (bundle.count > 0 ? bundle.count - 1 : 0);
+    member->state_index = index + (bundle_open(bytes, &bundle) && bundle.count > 0 ? bundle.count - 1 : 0);
     return true;
 }
 

@@ -132,6 +132,8 @@ static inline int64_t marker_patience_ns(const struct marker *marker)
 int member_marker_place(const struct member *member, uint32_t node);
 /* OP_MARKER, in its place in the order. */
 void member_marker_execute(struct member *member, const struct delivery *delivery);
+/* What the next update makes of the open round. Asking again changes nothing more. */
+enum marker_phase member_marker_outcome(struct member *member, int64_t time_ns, struct span bundle);
 /* Sees each update before it is executed, while a round is open. True: it is held. */
 bool member_marker_holds(struct member *member, uint64_t index, int64_t time_ns, struct span bundle);
 /* Gives the round up, and executes what is held. */

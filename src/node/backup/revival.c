@@ -163,6 +163,19 @@ const char *revival_execute(struct revival *revival, struct span command, int64_
     return failure(member, true);
 }
 
+bool revival_is_at_cut(struct revival *revival, const struct stream_delivery *next)
+{
+    const struct marker *marker = &marking_of(revival->member)->last;
+    return marker->phase == MARKER_OPEN && marker->hold_ms > 0 &&
+           member_marker_outcome(revival->member, next->time_ns, next->bundle) == MARKER_ENDED;
+}
+
+void revival_set_cache(struct revival *revival, uint64_t heap_bytes)
+{
+    revival->options.cache.heap_bytes = heap_bytes;
+    parts_on_member(revival->member, MEMBER_TIDYING);
+}
+
 void revival_give_up_round(struct revival *revival)
 {
     member_marker_give_up(revival->member);
@@ -287,6 +300,11 @@ struct shard_claim revival_claim(const struct revival *revival, bool is_spare)
 uint64_t revival_items(const struct revival *revival)
 {
     return revival->member->service->item_count(revival->member->service_self);
+}
+
+struct kv *revival_keyspace(const struct revival *revival)
+{
+    return member_keyspace(revival->member);
 }
 
 struct member *revival_member(const struct revival *revival)

@@ -34,6 +34,12 @@ const char *revival_apply(struct revival *revival, const struct stream_delivery 
 /* Has the service of one without a base execute an update that no node has ordered. Returns as above. */
 const char *revival_execute(struct revival *revival, struct span command, int64_t time_ns, struct buffer *reply);
 
+/* Would that delivery, which is the next, make a round of markers whole? Then the state is that at the round's cut. */
+bool revival_is_at_cut(struct revival *revival, const struct stream_delivery *next);
+/* For one that lives long: from now on values go cold beyond that size of its heap. It also wins the space of dead
+ * values back. */
+void revival_set_cache(struct revival *revival, uint64_t heap_bytes);
+
 /* For a stream that ends within a round of markers: executes what that round holds back. */
 void revival_give_up_round(struct revival *revival);
 
@@ -74,6 +80,8 @@ struct revival_status revival_status(const struct revival *revival);
 /* Of a shard, or of the first group. */
 struct shard_claim revival_claim(const struct revival *revival, bool is_spare);
 uint64_t revival_items(const struct revival *revival);
+/* NULL: its service has no keys. */
+struct kv *revival_keyspace(const struct revival *revival);
 /* For repair/, which changes the state in other ways than a new cluster does. */
 struct member *revival_member(const struct revival *revival);
 /* The service's checkpoint_next, which keeps the cold values that it reads from filling the memory. */

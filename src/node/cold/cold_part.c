@@ -197,6 +197,19 @@ static void member_spill(struct member *member)
             spill_anew(node->members[i]);
 }
 
+static void tidy_at_once(struct member *member)
+{
+    spill_anew(member);
+    if (member->values == nullptr || !value_files_choose_leaving(member->values))
+        return;
+    struct service_cache *cache = &member->memory->cache;
+    struct value_home *home = &cold_of(member->node)->home;
+    home->waits = cache->reclaims = true;
+    while (cache->reclaims && cache->keeper.cool(cache->keeper.context))
+        continue;
+    home->waits = false;
+}
+
 static void after_bundle(struct member *member, const struct effect_deliver *)
 {
     if (member->values == nullptr || member->ahead != nullptr)
@@ -347,6 +360,7 @@ const struct node_part cold_part = {
                   [MEMBER_TURN_ENDS] = end_turn,
                   [MEMBER_SAVED] = cold_space_saved,
                   [MEMBER_LOADING] = member_spill,
+                  [MEMBER_TIDYING] = tidy_at_once,
                   [MEMBER_ADOPTED] = cold_space_saved,
                   [MEMBER_FREED] = free_member},
     .member_next_ns = member_deadline_ns,

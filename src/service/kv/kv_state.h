@@ -31,7 +31,16 @@ enum kv_watcher {
     WATCHER_EVENTS = 1 << 3,       /* keyspace notifications are on */
     WATCHER_NOTICES = 1 << 4,      /* the present delivery is to make some */
     WATCHER_WAITERS = 1 << 5,      /* somebody waits for a key */
-    WATCHERS_OF_CHANGES = WATCHER_TRANSFER | WATCHER_EVENTS | WATCHER_NOTICES | WATCHER_WAITERS,
+    WATCHER_TOOL = 1 << 6,         /* kv.tool */
+    WATCHERS_OF_CHANGES = WATCHER_TRANSFER | WATCHER_EVENTS | WATCHER_NOTICES | WATCHER_WAITERS | WATCHER_TOOL,
+};
+
+/* A tool that executes a copy of the state hears which keys may have changed, and under which numbers other databases
+ * stand. It also hears of changes that are taken back. */
+struct kv_tool {
+    void (*changed)(void *context, uint32_t db, struct span key);
+    void (*replaced)(void *context, uint32_t db);
+    void *context;
 };
 
 struct kv {
@@ -95,6 +104,7 @@ struct kv {
     struct script_audit audit;
     struct kv_removals removals;
     struct kv_foreseen foreseen;
+    struct kv_tool tool;
 };
 
 static inline void kv_set_watcher(struct kv *kv, enum kv_watcher watcher, bool watches)

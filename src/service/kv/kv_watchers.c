@@ -21,10 +21,14 @@ void kv_tell_watchers(struct kv *kv, const struct spot *spot, enum store_change 
         transfer_note_change(kv, spot);
         if (kv->waiting.count > 0)
             kv_wait_stir(kv, spot);
+        if ((kv->watchers & WATCHER_TOOL) != 0 && spot->db != KV_OWN)
+            kv->tool.changed(kv->tool.context, spot->db, spot->key);
         break;
     case STORE_REPLACED:
         if (kv->waiting.count > 0)
             kv_wait_stir_database(kv, spot->db);
+        if ((kv->watchers & WATCHER_TOOL) != 0 && spot->db != KV_OWN)
+            kv->tool.replaced(kv->tool.context, spot->db);
         break;
     case STORE_FLUSHED:
         if ((kv->telling.wanted & WANTS_KEYS) != 0)

@@ -1,576 +1,17 @@
-/* lockstep backup save: each group's checkpoint unless the archive has one, then its deliveries up to a point.
- *
- * A pass that fails is begun again, with whichever nodes are there, from where the archive stands.
- *
- * A follower that begins a new file goes on with the former one until the new one can be restored. The two then
- * overlap, so no second is missing between them.
- *
- * While shards are down, rounds of markers go without them, and a save is *partial*. It still takes whatever a
- * surviving copy has of such a shard. */
+/* lockstep backup save: one save (saving.h) or one after the other, to a file or to the files of a series. */
 #include "tools/backup/backup_save.h"
 
-#include <signal.h>
-#include <stdio.h>
 #include <uv.h>
 
-#include "base/crc32c.h"
 #include "tools/backup/backup_time.h"
-#include "tools/backup/donors.h"
-#include "tools/backup/points.h"
-#include "tools/backup/series.h"
-#include "tools/backup/window.h"
+#include "tools/backup/saving.h"
 
-enum { AGAIN_MS = 25, KEEP_S = 1, POINTLESS_SAVES = 5 };
-
-/* A window that takes this long is slow. That of a log is one answer, and twice as much must not time out. */
-enum { STATE_WINDOW_S = 2, LOG_WINDOW_S = 1 };
-enum { BEHIND_MS = 250 }; /* a log that takes longer to copy gets the widest window, lest the nodes drop it */
-
-enum { TELL_S = 10 }; /* how often a backup that follows tells the nodes, each of which then writes a file */
-
-enum { WHOLE_WAIT_S = 2 }; /* for a whole point where a partial one will do, in case a shard only elects a leader */
-
-enum { HELD_UP_S = 10 }; /* a medium that takes so long for one request holds a follower up */
-
-enum { PROPOSALS_MAX = 64 }; /* as many rounds as an offer tells of */
-
-/* When a round was first proposed in the first group. */
-struct proposal {
-    uint64_t round;
-    int64_t time_ns;
-};
-
-struct saving {
-    uint64_t tell_ns;
-    const struct backup_wish *wish;
-    struct series *series;     /* NULL: files were named */
-    struct backup_paths paths; /* of its file in the series, */
-    int64_t begun_ns;          /* and that file's time */
-    struct saving *former;     /* which this one takes over from, or NULL */
-    struct donors *donors;
-    struct offers offers;
-    const struct offer *copied; /* whose checkpoint is being copied, or NULL */
-    struct backup_writer writer;
-    uint64_t size_before;
-    uint64_t compared;   /* donors.connections, when the archive's end was last compared with the cluster */
-    uint64_t kept_ns;    /* when the donors were told what to keep */
-    uint64_t round_min;  /* the first that begins after this save and its checkpoints; 0: not known */
-    uint64_t version;    /* of the directory then */
-    uint64_t followed;   /* the last round that a follower has found whole in all groups */
-    uint64_t mark_ns;    /* a later round is asked for no earlier */
-    uint64_t failing_ns; /* since when passes fail; 0: the last one did not */
-    uint64_t pointless;  /* saves in a row that found neither the last round whole, nor a new one */
-    int64_t reached_ns;  /* after an exact save: the time up to which it can be restored */
-    uint64_t partial_ns; /* since when this save has waited although there was a partial point; 0: it has not */
-    bool takes_partial;  /* it waits no longer */
-    bool is_stale;       /* its medium has held this pass up, so the nodes must not take it for a recent backup */
-    uint32_t lack_count; /* of the last save */
-    struct lacked_shard lacks[DIRECTORY_GROUPS_MAX];
-    struct proposal proposals[PROPOSALS_MAX];
-};
-
-static volatile sig_atomic_t interrupted;
+enum { PAUSE_MS = 25 };
 
 static void on_signal(int number)
 {
-    interrupted = 1;
+    saving_interrupted = 1;
     signal(number, SIG_DFL);
-}
-
-static struct archive_group *archived(struct saving *saving, const struct offer *offer)
-{
-    return archive_group_of(&saving->writer.place, offer->origin.group);
-}
-
-static void save(struct saving *saving, bool exact);
-
-static void keep_streams(struct saving *saving)
-{
-    if (uv_hrtime() - saving->kept_ns < KEEP_S * NS_PER_S)
-        return;
-    donors_keep(saving->donors, saving->offers.list, saving->offers.count, &saving->writer.place);
-    if (saving->former != NULL)
-        save(saving->former, false);
-    saving->kept_ns = uv_hrtime();
-}
-
-/* A node keeps a checkpoint that it has replaced only while somebody reads it. */
-static void keep_checkpoint(struct saving *saving)
-{
-    struct resp_value pieces[BACKUP_PIECES_MAX];
-    const struct archive_group *group = saving->copied != NULL ? archived(saving, saving->copied) : NULL;
-    if (group != NULL && group->state_have < group->state_size &&
-        donors_fetch_pieces(saving->donors, saving->copied, group->state_size - 1, 0, 1, pieces) > 0)
-        resp_value_free(pieces);
-}
-
-/* While the medium keeps a save waiting, the nodes keep what that save will need next. */
-static void wait_for_medium(void *newest, int64_t waited_ns)
-{
-    bool held_up = waited_ns >= HELD_UP_S * NS_PER_S;
-    for (struct saving *saving = newest; saving != NULL; saving = saving->former) {
-        if (interrupted && held_up)
-            moving_fail("it was asked to end, and %s does not take the last save", saving->wish->paths.list[0]);
-        donors_keep(saving->donors, saving->offers.list, saving->offers.count, &saving->writer.place);
-        keep_checkpoint(saving);
-        saving->is_stale |= held_up && saving->wish->follow;
-        if (held_up)
-            saving->failing_ns = 0;
-    }
-}
-
-/* The time since then was spent on work, and does not count as failing. */
-static void spare_patience(struct saving *saving, uint64_t began_ns)
-{
-    if (saving->failing_ns != 0)
-        saving->failing_ns += uv_hrtime() - began_ns;
-}
-
-/* Always false: the pass is over. */
-static bool begin_anew(struct saving *saving, const struct offer *offer, const char *reason)
-{
-    snprintf(saving->donors->why, sizeof saving->donors->why, "group %s %s", offer->origin.name, reason);
-    if (saving->writer.place.saved_ns > 0)
-        moving_say("%s: saving all data anew. Times between %s and the cluster's last checkpoint cannot be restored",
-                   saving->donors->why, time_text(saving->writer.place.saved_ns).text);
-    backup_abandon(&saving->writer);
-    saving->writer.place.group_count = 0;
-    memset(saving->proposals, 0, sizeof saving->proposals);
-    return false;
-}
-
-/* ---- states ---- */
-
-static void write_base(struct saving *saving, const struct offer *offer, const struct archive_base *base)
-{
-    uint8_t bytes[ARCHIVE_GROUP_SIZE];
-    if (saving->writer.place.group_count == 0)
-        backup_write(&saving->writer, ARCHIVE_CHAPTER, 0, (struct span){0});
-    backup_write(&saving->writer, ARCHIVE_GROUP, base->origin.group, archive_base_encode(base, bytes));
-    donors_keep(saving->donors, offer, 1, &saving->writer.place);
-    keep_streams(saving);
-}
-
-/* The copying of one checkpoint. */
-struct transfer {
-    uint8_t head[STATE_PIECE_HEAD_SIZE];
-    uint64_t offset, step; /* of the next piece; the size of the last one */
-    struct window window;
-};
-
-/* Pieces may come from different nodes, whose checkpoints of one index need not be the same bytes. */
-static bool write_piece(struct saving *saving, const struct offer *offer, struct transfer *transfer,
-                        struct resp_value *piece)
-{
-    uint8_t *head = transfer->head;
-    if (piece->size <= STATE_PIECE_HEAD_SIZE ||
-        (transfer->offset > 0 && memcmp(head, piece->text, STATE_PIECE_HEAD_SIZE) != 0))
-        return false;
-    if (transfer->offset == 0) {
-        memcpy(head, piece->text, STATE_PIECE_HEAD_SIZE);
-        write_base(saving, offer,
-                   &(struct archive_base){offer->origin, offer->checkpoint, load_u64(head), load_u64(head + 8)});
-    }
-    uint8_t *body = (uint8_t *)piece->text + STATE_PIECE_HEAD_SIZE - 8;
-    store_u64(body, transfer->offset);
-    transfer->step = piece->size - STATE_PIECE_HEAD_SIZE;
-    transfer->offset += transfer->step;
-    backup_write(&saving->writer, ARCHIVE_STATE, offer->origin.group, span_of(body, 8 + transfer->step));
-    return true;
-}
-
-static bool copy_pieces(struct saving *saving, const struct offer *offer, struct transfer *transfer)
-{
-    struct resp_value pieces[BACKUP_PIECES_MAX];
-    uint64_t offset = transfer->offset, step = transfer->step, began_ns = uv_hrtime();
-    uint32_t asked = 1;
-    while (asked < transfer->window.pieces && offset + asked * step < load_u64(transfer->head))
-        asked++;
-    uint32_t count = donors_fetch_pieces(saving->donors, offer, offset, step, asked, pieces), written = 0;
-    while (written < count && transfer->offset == offset + written * step &&
-           write_piece(saving, offer, transfer, &pieces[written]))
-        written++;
-    for (uint32_t i = 0; i < count; i++)
-        resp_value_free(&pieces[i]);
-    window_adapt(&transfer->window, written < asked, uv_hrtime() - began_ns >= STATE_WINDOW_S * NS_PER_S);
-    return written > 0 || asked > 1;
-}
-
-/* The group may have made a new checkpoint, and cut its log, while other groups were copied. */
-static bool is_outdated(struct saving *saving, const struct offer *offer)
-{
-    struct resp_value empty;
-    int error = donors_fetch_log(saving->donors, offer, offer->checkpoint, offer->checkpoint, 1, &empty);
-    if (error == OK)
-        resp_value_free(&empty);
-    return error == ERROR_NOT_FOUND;
-}
-
-static bool copy_state(struct saving *saving, const struct offer *offer)
-{
-    saving->round_min = 0;
-    if (saving->writer.place.group_count >= ARCHIVE_GROUPS_MAX)
-        return begin_anew(saving, offer, "is one more than the 2,048 that can follow one full save");
-    uint64_t began_ns = uv_hrtime();
-    if (is_outdated(saving, offer))
-        return false;
-    struct transfer transfer = {.window = window_for(uv_hrtime() - began_ns)};
-    if (offer->checkpoint == 0)
-        write_base(saving, offer, &(struct archive_base){.origin = offer->origin});
-    else if (!copy_pieces(saving, offer, &transfer))
-        return false;
-    for (const struct archive_group *group = archived(saving, offer); group->state_have < group->state_size;) {
-        uint64_t before = transfer.offset;
-        if (!copy_pieces(saving, offer, &transfer)) {
-            backup_abandon(&saving->writer);
-            return false;
-        }
-        keep_streams(saving);
-        if (transfer.offset > before)
-            saving->failing_ns = 0;
-        if (moving_progress_due())
-            moving_say("group %s: %" PRIu64 " of %" PRIu64 " MiB of its checkpoint", offer->origin.name,
-                       group->state_have >> 20, group->state_size >> 20);
-    }
-    return true;
-}
-
-/* ---- deliveries ---- */
-
-/* A cluster of one keeps its identity when it accepts a loss, or its directory is put back. */
-static bool has_gone_back(struct saving *saving, const struct offer *offer)
-{
-    const struct archive_group *group = archived(saving, offer);
-    struct resp_value last;
-    if (offer->index < group->index)
-        return offer->origin.group == 0 && offer->witnesses == 1; /* others may lag */
-    if (group->last_first == 0 ||
-        donors_fetch_log(saving->donors, offer, group->last_first - 1, group->index, 1, &last) != OK)
-        return false;
-    bool differs = crc32c(0, last.text, last.size) != group->last_crc;
-    resp_value_free(&last);
-    return differs;
-}
-
-static void note_proposals(struct saving *saving, struct span deliveries)
-{
-    for (struct stream_delivery delivery; stream_next(&deliveries, &delivery);) {
-        uint64_t round = marker_round_proposed(&delivery);
-        struct proposal *proposal = &saving->proposals[round % PROPOSALS_MAX];
-        if (round != 0 && proposal->round != round)
-            *proposal = (struct proposal){round, delivery.time_ns};
-    }
-}
-
-static bool copy_deliveries(struct saving *saving, const struct offer *offer, uint64_t last)
-{
-    uint64_t began_ns = uv_hrtime();
-    struct window window = {.pieces = 1};
-    for (const struct archive_group *group = archived(saving, offer); group->index < last;) {
-        struct resp_value next;
-        uint64_t asked_ns = uv_hrtime();
-        uint32_t asked = window.pieces;
-        int error = donors_fetch_log(saving->donors, offer, group->index, last, asked, &next);
-        uint64_t now_ns = uv_hrtime();
-        if (window.pieces_max == 0)
-            window = window_for(now_ns - asked_ns);
-        if (now_ns - began_ns > BEHIND_MS * NS_PER_MS)
-            window.pieces_max = BACKUP_PIECES_MAX;
-        window_adapt(&window, error != OK, now_ns - asked_ns >= LOG_WINDOW_S * NS_PER_S);
-        if (error != OK && asked > 1)
-            continue;
-        if (error == ERROR_NOT_FOUND)
-            return begin_anew(saving, offer, "has a log that no longer reaches back to the backup");
-        if (error != OK)
-            return false;
-        backup_write(&saving->writer, ARCHIVE_DELIVERIES, group->group, answer_text(&next));
-        if (group->group == 0 && saving->offers.count > 1)
-            note_proposals(saving, answer_text(&next));
-        resp_value_free(&next);
-        keep_streams(saving);
-        if (group->index < last && uv_hrtime() - began_ns > NS_PER_S && moving_progress_due())
-            moving_say("group %s: %" PRIu64 " commands to go", offer->origin.name, last - group->index);
-    }
-    spare_patience(saving, began_ns);
-    return true;
-}
-
-/* ---- passes ---- */
-
-/* A group that is not absent, and in which the last round is not whole; or NULL. */
-static const struct offer *late_group(const struct offers *offers)
-{
-    const struct offer *first = offers->list, *late = NULL;
-    for (const struct offer *offer = first; offer < first + offers->count; offer++)
-        if (!offer->is_absent && (offer->round != first->round || (late == NULL && offer->whole_end == 0)))
-            late = offer;
-    return late;
-}
-
-/* The last round that is whole in all groups but the absent ones, or 0. The first group is asked before the others, so
- * over a slow link their last rounds may never be the same. */
-static uint64_t common_round(const struct offers *offers)
-{
-    uint64_t last = offers->list[0].round, common = UINT64_MAX;
-    for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++)
-        if (!offer->is_absent)
-            common &= rounds_seen_from(last, offer->round, offer->whole_rounds);
-    uint64_t round = common != 0 ? last - (uint64_t)__builtin_ctzll(common) : 0;
-    return round >= offers->absent_since ? round : 0;
-}
-
-/* A shard that no node offers, although the rounds still wait for it; or NULL. */
-static const struct offer *unreached_group(const struct offers *offers)
-{
-    for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++)
-        if (!offer_has_hosts(offer) && !offer->is_absent)
-            return offer;
-    return NULL;
-}
-
-static const struct offer *absent_group(const struct offers *offers)
-{
-    for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++)
-        if (offer->is_absent)
-            return offer;
-    return NULL;
-}
-
-static void note_lacks(struct saving *saving)
-{
-    const struct offers *offers = &saving->offers;
-    saving->lack_count = 0;
-    for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++) {
-        if (!offer->is_absent)
-            continue;
-        const struct archive_group *group = archived(saving, offer);
-        struct lacked_shard *lack = &saving->lacks[saving->lack_count++];
-        *lack = lack_of(&offers->directory, offer->origin.group);
-        lack->has_state = group != NULL && group->index > 0;
-        lack->since_ns = group != NULL ? group->last_ns : 0;
-    }
-}
-
-/* The archive may end in rounds that have failed or are still open. It cannot be restored to their times. */
-static int64_t end_of_common_round(const struct saving *saving)
-{
-    uint64_t next = common_round(&saving->offers) + 1;
-    const struct proposal *proposal = &saving->proposals[next % PROPOSALS_MAX];
-    int64_t saved_ns = saving->writer.saved.saved_ns, stale_ns = POINT_STALE_MS_MAX * NS_PER_MS;
-    bool has_begun = next <= saving->offers.list[0].round && proposal->round == next;
-    return has_begun && proposal->time_ns < saved_ns - stale_ns ? proposal->time_ns + stale_ns : saved_ns;
-}
-
-/* A group that has given slots to a shard which the directory does not list yet, or NULL. */
-static const struct offer *splitting_group(const struct offers *offers)
-{
-    for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++)
-        if (offer_has_hosts(offer) && !offer->is_absent &&
-            !point_slots_agree(point_slots_end(&offers->directory, offer->origin.group), offer->slots_end))
-            return offer;
-    return NULL;
-}
-
-static void explain_wait(struct saving *saving, bool has_partial, uint32_t hold_ms)
-{
-    const struct offers *offers = &saving->offers;
-    const struct offer *unreached = unreached_group(offers), *late = late_group(offers);
-    char *why = saving->donors->why;
-    if (unreached != NULL)
-        snprintf(why, sizeof saving->donors->why,
-                 "no node that answers has a copy of %s. See `lockstep status`, or name its members with --address",
-                 unreached->origin.name);
-    else if (has_partial || (late == NULL && absent_group(offers) != NULL))
-        snprintf(why, sizeof saving->donors->why, "%s is down. With --allow-partial, a save does not wait for it",
-                 absent_group(offers)->origin.name);
-    else
-        snprintf(why, sizeof saving->donors->why,
-                 "there is no point over all groups: %s does not end a marker within %u ms. See `lockstep status`; "
-                 "under heavy load, or on slow disks or networks, raise --hold",
-                 (late != NULL ? late : offers->list)->origin.name, hold_ms);
-}
-
-/* Else one is asked for; after a round that was given up only once a second, since each delays the clients. */
-static bool has_point(struct saving *saving)
-{
-    const struct offers *offers = &saving->offers;
-    const struct offer *first = offers->list, *late = late_group(offers);
-    if (saving->round_min == 0 || saving->version != offers->directory.version)
-        saving->round_min = first->round + 1;
-    saving->version = offers->directory.version;
-    const struct offer *splitting = splitting_group(offers);
-    if (splitting != NULL) {
-        snprintf(saving->donors->why, sizeof saving->donors->why,
-                 "there is no point over all groups until the split of %s has ended. See `lockstep status`",
-                 splitting->origin.name);
-        return false;
-    }
-    bool found = (late == NULL ? first->round : common_round(offers)) >= saving->round_min;
-    if (found && (saving->takes_partial || absent_group(offers) == NULL))
-        return donors_confirm_directory(saving->donors, offers);
-    if (found && saving->partial_ns == 0)
-        saving->partial_ns = uv_hrtime();
-    uint32_t hold_ms = (uint32_t)(saving->wish->hold_ns / NS_PER_MS);
-    if (first->round < saving->round_min || saving->mark_ns <= uv_hrtime()) {
-        donors_mark(saving->donors, first, hold_ms);
-        saving->mark_ns = uv_hrtime() + MARKER_INTERVAL_MS * NS_PER_MS * 3 / 4; /* out of step with the nodes' own */
-    }
-    explain_wait(saving, found, hold_ms);
-    return false;
-}
-
-static bool is_due(const struct saving *saving, int64_t begun_ns)
-{
-    int64_t every_ns = saving->wish->new_file_ns;
-    return every_ns > 0 && saving->offers.list[0].now_ns - begun_ns >= every_ns;
-}
-
-static bool open_in_series(struct saving *saving, int64_t begun_ns, bool may_decline)
-{
-    saving->begun_ns = begun_ns;
-    series_paths(saving->series, begun_ns, &saving->paths);
-    return saving->paths.medium->append(&saving->writer, &saving->paths, &saving->wish->form, may_decline);
-}
-
-/* Adds to the newest file, unless a new one is due or that one is not whole. While a shard is down none is due, since
- * the newest file may have more of that shard than any node has. */
-static void open_series(struct saving *saving)
-{
-    struct series *series = saving->series;
-    const struct offer *first = saving->offers.list;
-    if (saving->former == NULL)
-        series->directories.medium->take(series, first->origin.cluster, &saving->wish->form);
-    bool lacks_shard = absent_group(&saving->offers) != NULL || unreached_group(&saving->offers) != NULL;
-    int64_t newest_ns = series->count > 0 ? series->times[series->count - 1] : 0;
-    if (newest_ns > 0 && saving->former == NULL && (lacks_shard || !is_due(saving, newest_ns))) {
-        if (open_in_series(saving, newest_ns, true))
-            return;
-        moving_warn("%s is not whole, so a new file is begun", saving->paths.list[0]);
-    }
-    (void)open_in_series(saving, series_add(series, first->now_ns), false);
-}
-
-static void open_archive(struct saving *saving)
-{
-    const struct directory *directory = &saving->offers.directory;
-    if (saving->series != NULL)
-        open_series(saving);
-    else
-        (void)saving->wish->paths.medium->append(&saving->writer, &saving->wish->paths, &saving->wish->form, false);
-    saving->size_before = backup_size(&saving->writer);
-    for (uint32_t i = 0; i < directory->count; i++) {
-        const struct directory_group *group = &directory->groups[i];
-        if (!group_has_stream(group))
-            moving_say("the data of group %s is left out: %s keeps no common log", group->name, group->protocol);
-    }
-}
-
-/* True when all groups are in the archive, and the offers are younger than their states. */
-static bool prepare(struct saving *saving)
-{
-    struct offers *offers = &saving->offers;
-    bool complete = true;
-    if (saving->writer.name == NULL)
-        open_archive(saving);
-    if (saving->writer.saved.size > 0 && saving->writer.saved.cluster != offers->list[0].origin.cluster)
-        moving_fail("%s is a backup of another cluster (a restored one is another, too); save to a new file",
-                    saving->writer.name);
-    for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++) {
-        if (!offer_has_hosts(offer))
-            continue;
-        bool known = archived(saving, offer) != NULL;
-        if (known && saving->compared != saving->donors->connections && has_gone_back(saving, offer))
-            return begin_anew(saving, offer, "has gone back, and lacks what the backup has");
-        uint64_t began_ns = uv_hrtime();
-        saving->copied = offer;
-        bool has_state = known || copy_state(saving, offer);
-        saving->copied = NULL;
-        if (!has_state)
-            return false;
-        spare_patience(saving, began_ns);
-        complete = complete && known;
-    }
-    saving->compared = saving->donors->connections;
-    keep_streams(saving);
-    return complete;
-}
-
-/* `exact`: up to a point that is younger than the call; else the nodes' own markers do. */
-static bool pass(struct saving *saving, bool exact)
-{
-    struct offers *offers = &saving->offers;
-    saving->is_stale = false;
-    if (!donors_look(saving->donors, offers) || !prepare(saving))
-        return false;
-    bool marked = directory_needs_markers(&offers->directory) &&
-                  (exact || saving->writer.place.saved_ns == 0 || unreached_group(offers) != NULL);
-    /* While it waits, the nodes are relieved of what they keep. */
-    bool waits = marked && !has_point(saving);
-    bool ends_with_round = marked && !waits && late_group(offers) == NULL;
-    int64_t now_ns = saving->writer.place.saved_ns;
-    for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++) {
-        uint64_t last = ends_with_round && !offer->is_absent ? offer->whole_end : offer->index;
-        if (offer_has_hosts(offer) && !copy_deliveries(saving, offer, last))
-            return false;
-        now_ns = offer->now_ns > now_ns ? offer->now_ns : now_ns;
-    }
-    if (waits)
-        return false;
-    backup_commit(&saving->writer, now_ns);
-    saving->reached_ns = marked && !ends_with_round ? end_of_common_round(saving) : saving->writer.saved.saved_ns;
-    note_lacks(saving);
-    if (saving->lack_count == 0 && !saving->is_stale &&
-        (exact || (saving->pointless == 0 && uv_hrtime() >= saving->tell_ns))) {
-        donors_tell_saved(saving->donors, offers->list);
-        saving->tell_ns = uv_hrtime() + TELL_S * NS_PER_S;
-    }
-    donors_let_go(saving->donors);
-    return true;
-}
-
-static void give_up(const struct saving *saving)
-{
-    const struct donors *donors = saving->donors;
-    bool only_named = donors->hopeful && donors->count == donors->named && saving->writer.name == NULL &&
-                      strstr(donors->why, "--address") == NULL;
-    moving_fail("%s%s", donors->why, only_named ? ". If other nodes of the cluster work, name one with --address" : "");
-}
-
-/* A single save that must be whole waits for that as long as it may, and then saves what there is before it fails. */
-static bool stops_waiting_for_shards(const struct saving *saving, int64_t failing_ns)
-{
-    const struct backup_wish *wish = saving->wish;
-    if (saving->partial_ns == 0 || saving->takes_partial)
-        return false;
-    return failing_ns > wish->remote.patience_ns ||
-           ((wish->allows_partial || wish->follow) && uv_hrtime() - saving->partial_ns > WHOLE_WAIT_S * NS_PER_S);
-}
-
-static void save(struct saving *saving, bool exact)
-{
-    saving->round_min = saving->failing_ns = saving->partial_ns = 0;
-    saving->takes_partial = saving->lack_count > 0 || (!exact && saving->writer.place.saved_ns != 0);
-    bool told = false;
-    while (!pass(saving, exact)) {
-        if (saving->failing_ns == 0)
-            saving->failing_ns = uv_hrtime();
-        int64_t failing_ns = (int64_t)(uv_hrtime() - saving->failing_ns);
-        if (stops_waiting_for_shards(saving, failing_ns)) {
-            saving->takes_partial = true;
-            saving->failing_ns = 0;
-            continue;
-        }
-        if (!saving->donors->hopeful || failing_ns > saving->wish->remote.patience_ns)
-            give_up(saving);
-        if (!told && failing_ns > 2 * NS_PER_S) {
-            fprintf(stderr, "lockstep backup: still trying: %s\n", saving->donors->why);
-            told = true;
-        }
-        uv_sleep(told ? 4 * AGAIN_MS : AGAIN_MS);
-    }
-    if (told)
-        fputs("lockstep backup: it goes on\n", stderr);
-    moving_leaves("what was saved before can be restored");
 }
 
 static void tell_saved(const struct saving *saving)
@@ -578,25 +19,6 @@ static void tell_saved(const struct saving *saving)
     uint64_t size = backup_size(&saving->writer);
     moving_say("saved up to %s: %s has %" PRIu64 " bytes, %" PRIu64 " of them new", time_text(saving->reached_ns).text,
                saving->writer.name, size, size - saving->size_before);
-}
-
-/* A follower goes on saving without points, but none of that can be restored until there is one. */
-static void watch_points(struct saving *saving)
-{
-    const struct offers *offers = &saving->offers;
-    const struct offer *late = offers->count > 1 ? late_group(offers) : NULL;
-    uint64_t common = common_round(offers);
-    if (late == NULL || common > saving->followed)
-        late = splitting_group(offers);
-    saving->followed = common;
-    if (late == NULL && saving->pointless >= POINTLESS_SAVES)
-        fputs("lockstep backup: there are points again\n", stderr);
-    saving->pointless = late != NULL ? saving->pointless + 1 : 0;
-    if (late != NULL && saving->pointless == POINTLESS_SAVES)
-        fprintf(stderr,
-                "lockstep backup: warning: new writes cannot be restored while group %s ends no marker in time. See "
-                "`lockstep status`, or raise --hold\n",
-                late->origin.name);
 }
 
 static void warn_of_lacks(const struct saving *saving)
@@ -610,7 +32,7 @@ static void watch_lacks(const struct saving *saving, uint32_t count_before)
     if (saving->lack_count > 0 && saving->lack_count != count_before)
         warn_of_lacks(saving);
     if (saving->lack_count == 0 && count_before > 0)
-        fputs("lockstep backup: all shards are saved again\n", stderr);
+        moving_note("all shards are saved again");
 }
 
 static void judge_lacks(const struct saving *saving)
@@ -627,28 +49,13 @@ static void judge_lacks(const struct saving *saving)
 
 /* ---- files ---- */
 
-static struct saving *saving_begin(const struct backup_wish *wish, struct donors *donors, struct series *series)
-{
-    struct saving *saving = moving_allocate(sizeof *saving);
-    saving->wish = wish;
-    saving->donors = donors;
-    saving->series = series;
-    wish->paths.medium->waiting.meanwhile = wait_for_medium;
-    wish->paths.medium->waiting.context = saving;
-    directory_init(&saving->offers.directory, moving_heap());
-    return saving;
-}
-
-static void saving_end(struct saving *saving)
+static void end_file(struct saving *saving)
 {
     tell_saved(saving);
     if (saving->writer.packed != NULL && pieces_lost_count(saving->writer.packed->pieces) > 0)
         moving_warn("%s lacks %" PRIu32 " of its pieces; run `lockstep backup repair` once all its disks are back",
                     saving->writer.name, pieces_lost_count(saving->writer.packed->pieces));
-    backup_write_end(&saving->writer);
-    series_paths_free(&saving->paths);
-    directory_free(&saving->offers.directory);
-    heap_free(moving_heap(), saving);
+    saving_end(saving);
 }
 
 /* Only after the first save to a file, and if that has a point with all shards, so that the only whole backup is never
@@ -662,11 +69,8 @@ static void drop_old_files(const struct saving *saving)
 static struct saving *begin_new_file(struct saving *former)
 {
     struct saving *saving = saving_begin(former->wish, former->donors, former->series);
-    saving->former = former;
-    save(saving, true);
-    save(former, true);
-    saving->former = NULL;
-    saving_end(former);
+    saving_take_over(saving, former);
+    end_file(former);
     moving_say("following in %s", saving->writer.name);
     drop_old_files(saving);
     return saving;
@@ -679,8 +83,8 @@ static void pause_between_saves(struct saving *saving)
     backup_regain(&saving->writer, pause_ns);
     if (saving->series != NULL && saving->wish->form.disks != NULL)
         series_follow_losses(saving->series, saving->writer.packed->pieces);
-    while (uv_hrtime() < until_ns && !interrupted)
-        uv_sleep(AGAIN_MS);
+    while (uv_hrtime() < until_ns && !saving_interrupted)
+        uv_sleep(PAUSE_MS);
 }
 
 void backup_save(const struct backup_wish *wish, struct series *series)
@@ -690,7 +94,7 @@ void backup_save(const struct backup_wish *wish, struct series *series)
     donors_name(&donors, addresses_of_process());
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN);
-    save(saving, true);
+    saving_save(saving, true);
     wish->paths.medium->waiting.is_endless = wish->follow;
     drop_old_files(saving);
     if (wish->follow) {
@@ -703,13 +107,13 @@ void backup_save(const struct backup_wish *wish, struct series *series)
     for (bool last = !wish->follow; !last;) {
         uint32_t lack_count = saving->lack_count;
         pause_between_saves(saving);
-        last = interrupted;
-        save(saving, last || wish->hold_ns > MARKER_HOLD_MS * NS_PER_MS);
-        watch_points(saving);
-        if (!last && saving->pointless == 0 && saving->lack_count == 0 && is_due(saving, saving->begun_ns))
+        last = saving_interrupted;
+        saving_save(saving, last || wish->hold_ns > MARKER_HOLD_MS * NS_PER_MS);
+        saving_watch_points(saving);
+        if (!last && saving->pointless == 0 && saving->lack_count == 0 && saving_is_due(saving, saving->begun_ns))
             saving = begin_new_file(saving);
         watch_lacks(saving, lack_count);
     }
     judge_lacks(saving);
-    saving_end(saving);
+    end_file(saving);
 }

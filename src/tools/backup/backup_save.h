@@ -5,6 +5,8 @@
 #include "tools/backup/series.h"
 #include "tools/common/remote.h"
 
+struct saving;
+
 struct backup_wish {
     struct remote remote; /* for its options */
     bool follow, allows_partial;
@@ -14,6 +16,8 @@ struct backup_wish {
     struct secret secret;
     struct backup_form form;
     int64_t new_file_ns, keep_ns; /* in a series; 0: never, and for ever */
+    /* NULL for a backup. Else the archive is only a tool's own copy, and this is called after each save to it. */
+    void (*on_copied)(const struct saving *saving);
 };
 
 /* `series` is NULL if the paths are files. */

@@ -77,6 +77,15 @@ void moving_leaves(const char *sentence)
     left_behind = sentence;
 }
 
+void moving_note(const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    fprintf(stderr, "lockstep %s: ", name);
+    print_escaped(stderr, format, arguments);
+    va_end(arguments);
+}
+
 void moving_warn(const char *format, ...)
 {
     va_list arguments;

@@ -18,6 +18,7 @@ _Noreturn void moving_fail(const char *format, ...) __attribute__((format(printf
 void moving_leaves(const char *sentence);
 
 /* A line of standard error. */
+void moving_note(const char *format, ...) __attribute__((format(printf, 1, 2)));
 void moving_warn(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* A line of standard output; of progress, at most one a second. */

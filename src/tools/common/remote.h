@@ -20,9 +20,10 @@ struct remote {
 #define REMOTE_USUAL {.patience_ns = 60 * NS_PER_S}
 /* For a table of options whose structure has the field `remote`. */
 /* clang-format off */
-#define REMOTE_OPTIONS(type)                                                                                           \
+#define REMOTE_OPTIONS(type) REMOTE_OPTIONS_AT(type, remote)
+#define REMOTE_OPTIONS_AT(type, field)                                                                                 \
     ADDRESS_OPTIONS,                                                                                                   \
-    {"patience", 0, OPTION_SECONDS, "TIME", OPTION_AT(type, remote.patience_ns), NS_PER_S, 86400 * NS_PER_S,           \
+    {"patience", 0, OPTION_SECONDS, "TIME", OPTION_AT(type, field.patience_ns), NS_PER_S, 86400 * NS_PER_S,            \
      .help = "how long to keep trying while a server is unreachable or has no leader"},                                \
     REACH_OPTIONS
 /* clang-format on */

@@ -1,4 +1,5 @@
-/* lockstep export: the keys and functions of a cluster as an RDB file (rdb_file.h), by SCAN and DUMP. */
+/* lockstep export: the keys and functions of a cluster as an RDB file (rdb_file.h), from a copy of it
+ * (copy/copy.h). */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -9,8 +10,9 @@
 #include <unistd.h>
 
 #include "tools/backup/pieces/secret.h"
+#include "tools/backup/backup_time.h"
 #include "tools/cli.h"
-#include "tools/moving/batch.h"
+#include "tools/copy/copy.h"
 #include "tools/moving/etcd/etcd_export.h"
 #include "tools/moving/export_value.h"
 #include "tools/secrets.h"
@@ -18,26 +20,30 @@
 #include "node/backup/archive.h"
 #include "service/kv/kv.h"
 
-enum { SCAN_COUNT = 200 };
-
 struct exporting {
+    struct export_writer out; /* first, so that it stands for the whole */
     const char *to;
     struct reach to_reach;
     bool replace;
-    struct remote remote;
-    enum export_target target;
+    struct tape_wish tape;
+    struct omissions omissions;
+    uint64_t memory_bytes;
     const char *path;
     FILE *file;
     size_t cached; /* for durable_write_behind */
-    struct rdb_writer writer;
     uint64_t checksum, keys;
+    int64_t time_ms;
+    uint32_t db; /* that the file has selected */
 };
 
 /* The file's name until it is whole. */
 static char draft[PATH_MAX];
+static struct tape *_Atomic tape;
 
 static void remove_draft(void)
 {
+    if (tape != NULL)
+        tape_destroy(tape);
     unlink(draft);
 }
 
@@ -85,13 +91,13 @@ static void refuse_backup_or_key(const char *path)
 static void open_draft(struct exporting *exporting)
 {
     struct stat about;
+    atexit(remove_draft);
     if (strcmp(exporting->path, "-") == 0 || (lstat(exporting->path, &about) == 0 && !S_ISREG(about.st_mode)))
         moving_fail("%s is no ordinary file", exporting->path);
     refuse_backup_or_key(exporting->path);
     snprintf(draft, sizeof draft, "%s.XXXXXX", exporting->path);
     int descriptor = mkstemp(draft);
     require_written(exporting, descriptor >= 0);
-    atexit(remove_draft);
     moving_leaves("no file was made or changed");
     for (const int *number = (const int[]){SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGPIPE, 0}; *number != 0; number++)
         if (signal(*number, end_by_signal) == SIG_IGN) /* as under nohup */
@@ -109,70 +115,63 @@ static void close_draft(struct exporting *exporting)
     require_written(exporting, durable_sync_name(exporting->path));
 }
 
-static void drain(struct exporting *exporting)
+static void drain(struct export_writer *writer)
 {
-    struct buffer *out = exporting->writer.out;
-    moving_require_memory(!exporting->writer.failed);
+    struct exporting *exporting = (struct exporting *)writer;
+    struct buffer *out = writer->rdb.out;
+    moving_require_memory(!writer->rdb.failed);
     exporting->checksum = rdb_checksum(exporting->checksum, buffer_span(out));
     require_written(exporting, fwrite(out->data, 1, out->size, exporting->file) == out->size);
     require_written(exporting, durable_write_behind(fileno(exporting->file), out->size, &exporting->cached));
     buffer_clear(out);
 }
 
-static void write_functions(struct exporting *exporting)
+static void write_functions(struct rdb_writer *writer, struct state state)
 {
-    requests_add(&exporting->remote.requests, "FUNCTION DUMP");
-    struct resp_value answers = remote_ask(&exporting->remote);
-    rdb_write_bytes(&exporting->writer, export_body(answer_text(answer_at(&answers, 0))).rest);
-    resp_value_free(&answers);
+    const struct items row = state_libraries(state);
+    struct items_cursor cursor = items_from(&row, 0);
+    for (struct item library; items_next(&cursor, &library);) {
+        rdb_write_unsigned(writer, RDB_FUNCTION, 1);
+        rdb_write_string(writer, library.value);
+    }
 }
 
-/* With the answers of DUMP and PEXPIRETIME. */
-static void write_key(struct exporting *exporting, struct span key, const struct resp_value *value, int64_t deadline_ms)
+static void write_key(void *context, const struct key_change *change)
 {
-    enum { GONE = -2 };
-    struct rdb_writer *writer = &exporting->writer;
-    if (value->type == '_' || deadline_ms == GONE)
+    struct exporting *exporting = context;
+    struct rdb_writer *writer = &exporting->out.rdb;
+    int64_t deadline_ms = entry_deadline_ms(change->new.entry);
+    if (deadline_ms <= exporting->time_ms || !export_holds(exporting->out.target, change, &exporting->omissions))
         return;
-    if (span_equal(key, span_string(BATCH_MARK)))
-        moving_fail("the cluster has the key " BATCH_MARK ": an import is running, or has not finished");
-    if (deadline_ms >= 0) {
+    if (exporting->keys++ == 0 || change->db != exporting->db) {
+        rdb_write_unsigned(writer, RDB_DATABASE, 1);
+        rdb_write_length(writer, exporting->db = change->db);
+    }
+    if (deadline_ms != KV_NEVER) {
         rdb_write_unsigned(writer, RDB_DEADLINE_MS, 1);
         rdb_write_unsigned(writer, (uint64_t)deadline_ms, 8);
     }
-    export_value(writer, exporting->target, key, answer_text(value));
-    drain(exporting);
-    exporting->keys++;
+    export_value(&exporting->out, change->key, change->new);
 }
 
-static void write_database(struct exporting *exporting, int64_t db)
+/* The tape is needed only until the copy has its state. */
+static struct state take_state(struct exporting *exporting)
 {
-    struct remote *remote = &exporting->remote;
-    struct remote_scan scan = {.db = db, .count = SCAN_COUNT, .all_groups = remote_misses_groups(remote)};
-    const struct resp_value *keys = remote_scan(remote, &scan);
-    if (keys == NULL)
-        return;
-    rdb_write_unsigned(&exporting->writer, RDB_DATABASE, 1);
-    rdb_write_length(&exporting->writer, (uint64_t)db);
-    for (; keys != NULL; keys = remote_scan(remote, &scan)) {
-        requests_add(&remote->requests, "SELECT %d", db);
-        for (size_t i = 0; i < keys->count; i++) {
-            requests_add(&remote->requests, "DUMP %b", answer_text(&keys->items[i]));
-            requests_add(&remote->requests, "PEXPIRETIME %b", answer_text(&keys->items[i]));
-        }
-        struct resp_value answers = remote_ask(remote);
-        for (size_t i = 0; i < keys->count; i++)
-            write_key(exporting, answer_text(&keys->items[i]), answer_at(&answers, 1 + 2 * i),
-                      answer_at(&answers, 2 + 2 * i)->integer);
-        resp_value_free(&answers);
-        if (moving_progress_due())
-            moving_say("writing: %" PRIu64 " keys", exporting->keys);
-    }
+    static char directory[PATH_MAX];
+    moving_spool_directory(directory);
+    copy_set_memory(exporting->memory_bytes);
+    tape = tape_open(directory, &exporting->tape);
+    open_draft(exporting);
+    const struct state state = copy_held(copy_take(tape));
+    tape_close(tape);
+    tape_destroy(tape);
+    omissions_check(&exporting->omissions, state);
+    return state;
 }
 
 static int export_to_etcd(struct exporting *exporting)
 {
-    struct source to = {.reach = &exporting->to_reach, .patience_ns = exporting->remote.patience_ns};
+    struct source to = {.reach = &exporting->to_reach, .patience_ns = exporting->tape.remote.patience_ns};
     bool is_etcd = strncmp(exporting->to, "etcd://", 7) == 0 || strncmp(exporting->to, "etcds://", 8) == 0;
     const char *wrong = is_etcd ? source_parse_url(&to, exporting->to) : "takes etcd://[USER:PASSWORD@]HOST[:PORT]";
     if (wrong != NULL)
@@ -188,7 +187,7 @@ static int run(int argc, char **argv)
     static const char *const heads[] = {
         [FOR_REDIS] = "REDIS0010", [FOR_VALKEY] = "VALKEY080", [FOR_REDIS_8] = "REDIS0014"};
     struct buffer bytes;
-    struct exporting exporting = {.remote = REMOTE_USUAL, .writer.out = &bytes};
+    struct exporting exporting = {.out = {.rdb.out = &bytes, .drain = drain}, .tape = TAPE_USUAL};
     int count = subcommand_read(&cli_export, &exporting, argc, argv);
     if (count != (exporting.to == NULL))
         subcommand_refuse(&cli_export, "name either the file to write, or an etcd with --to");
@@ -197,40 +196,36 @@ static int run(int argc, char **argv)
     if (exporting.to != NULL)
         return export_to_etcd(&exporting);
     buffer_init(&bytes, moving_heap());
-    remote_open(&exporting.remote);
-    open_draft(&exporting);
-    rdb_write_bytes(&exporting.writer, span_string(heads[exporting.target]));
-    write_functions(&exporting);
-    for (int64_t db = 0; db < KV_DATABASES; db++)
-        write_database(&exporting, db);
-    rdb_write_unsigned(&exporting.writer, RDB_END, 1);
-    drain(&exporting);
-    rdb_write_unsigned(&exporting.writer, exporting.checksum, 8);
-    drain(&exporting);
+    exporting.tape.is_short = true;
+    const struct state state = take_state(&exporting);
+    struct rdb_writer *writer = &exporting.out.rdb;
+    exporting.time_ms = state_time_ns(state) / NS_PER_MS;
+    rdb_write_bytes(writer, span_string(heads[exporting.out.target]));
+    write_functions(writer, state);
+    state_changes((struct state){}, state, &(struct change_visitor){NULL, write_key, &exporting, "writing"});
+    rdb_write_unsigned(writer, RDB_END, 1);
+    drain(&exporting.out);
+    rdb_write_unsigned(writer, exporting.checksum, 8);
+    drain(&exporting.out);
     close_draft(&exporting);
-    cluster_close(&exporting.remote.nodes.link);
-    moving_say("done: %s; keys: %" PRIu64, exporting.path, exporting.keys);
+    moving_say("done: %s; keys: %" PRIu64 "; the state of %s", exporting.path, exporting.keys,
+               time_text(state_time_ns(state)).text);
     return CLI_OK;
 }
 
 static const struct option options[] = {
-    {"for", 0, OPTION_WORD, "redis|valkey|redis8", OPTION_AT(struct exporting, target),
+    {"for", 0, OPTION_WORD, "redis|valkey|redis8", OPTION_AT(struct exporting, out.target),
      .help = "who is to load the file; `redis` is Redis 7.0 or later, `valkey` is Valkey 9, whose files also hold the "
              "deadlines of fields, and `redis8` is Redis 8.8, whose files hold everything but queues"},
     {"to", 0, OPTION_TEXT, "URL", OPTION_AT(struct exporting, to), 1,
      .help = "copy etcd's keys and leases into a running etcd instead: etcd://[USER:PASSWORD@]HOST[:PORT], or etcds:// "
              "for TLS. The password may also be in IMPORT_AUTH"},
-    {"to-cacert", 0, OPTION_TEXT, "FILE", OPTION_AT(struct exporting, to_reach.cacert), 1,
-     .help = "like --cacert, for the server of --to"},
-    {"to-cert", 0, OPTION_TEXT, "FILE", OPTION_AT(struct exporting, to_reach.cert), 1,
-     .help = "like --cert, for the server of --to"},
-    {"to-key", 0, OPTION_TEXT, "FILE", OPTION_AT(struct exporting, to_reach.key), 1,
-     .help = "like --key, for the server of --to"},
-    {"to-sni", 0, OPTION_TEXT, "NAME", OPTION_AT(struct exporting, to_reach.sni), 1,
-     .help = "like --sni, for the server of --to"},
+    OTHER_TLS_OPTIONS(struct exporting, "to", to_reach),
     {"replace", 0, OPTION_ON, NULL, OPTION_AT(struct exporting, replace),
      .help = "delete all keys and leases of that etcd first"},
-    REMOTE_OPTIONS(struct exporting),
+    OMISSIONS_OPTION(struct exporting, "what the file cannot hold, such as queues, with a warning"),
+    COPY_MEMORY_OPTION(struct exporting, "TMPDIR"),
+    TAPE_OPTIONS(struct exporting),
     {0}};
 
 const struct subcommand cli_export = {
@@ -240,6 +235,6 @@ const struct subcommand cli_export = {
     "[FILE]",
     .options = options,
     .about =
-        "Writes all databases, deadlines and functions to a file that Redis and `lockstep import` load. Each value is\n"
-        "whole, but keys are read one after another: stop the writers for a state of one instant. The cluster's\n"
+        "Writes all databases, deadlines and functions to a file that Redis and `lockstep import` load. The file has one\n"
+        "moment's state, with all that was acknowledged before. That needs the rights of a backup. The cluster's\n"
         "password is taken from REDISCLI_AUTH. With --to, -p and -a name the nodes' etcd ports."};

@@ -51,14 +51,14 @@ static uint64_t followers(struct stream_entry entry, struct stream_walk walk)
     return count;
 }
 
-static void write_node(struct rdb_writer *writer, unsigned tag, const struct stream_entry *first,
+static void write_node(struct rdb_writer *writer, bool for_7, const struct stream_entry *first,
                        struct stream_walk *walk)
 {
     uint64_t more = followers(*first, *walk);
     struct stream_entry entry = *first;
     rdb_write_length(writer, RDB_RAW_ID_SIZE);
     write_raw_id(writer, first->id);
-    struct rdb_packer packer = rdb_packer_begin(writer, tag == RDB_STREAM_2);
+    struct rdb_packer packer = rdb_packer_begin(writer, for_7);
     rdb_packer_integer(&packer, 1 + more);
     rdb_packer_integer(&packer, 0);
     rdb_packer_integer(&packer, kv_stream_field_count(entry));
@@ -158,6 +158,30 @@ unsigned rdb_stream_tag(const struct items *row)
     return RDB_STREAM_2;
 }
 
+bool rdb_write_stream_node(struct rdb_writer *writer, bool for_7, struct stream_walk *walk)
+{
+    struct stream_entry first;
+    if (!kv_stream_next_entry(walk, &first))
+        return false;
+    write_node(writer, for_7, &first, walk);
+    return true;
+}
+
+void rdb_write_stream_head(struct rdb_writer *writer, const struct items *row, unsigned tag)
+{
+    write_head(writer, tag, kv_stream_length(row), kv_stream_first_id(row), kv_stream_head(row));
+}
+
+void rdb_write_stream_groups(struct rdb_writer *writer, const struct items *row, unsigned tag, int64_t now_ms)
+{
+    struct stream_walk walk = kv_stream_groups(row);
+    rdb_write_length(writer, walk.count);
+    for (struct stream_group group; kv_stream_next_group(&walk, &group);)
+        write_group(writer, row, tag, &group);
+    if (tag == RDB_STREAM_5)
+        write_idmp(writer, row, now_ms);
+}
+
 void rdb_write_stream(struct rdb_writer *writer, const struct items *row, unsigned tag, int64_t now_ms, size_t size_max)
 {
     struct stream_walk walk = kv_stream_entries(row, STREAM_ID_MIN, STREAM_ID_MAX);
@@ -166,16 +190,11 @@ void rdb_write_stream(struct rdb_writer *writer, const struct items *row, unsign
     for (struct stream_entry first; kv_stream_next_entry(&walk, &first); nodes++) {
         if (writer->failed || rdb_write_position(writer) > size_max)
             return;
-        write_node(writer, tag, &first, &walk);
+        write_node(writer, tag == RDB_STREAM_2, &first, &walk);
     }
     rdb_write_length_at(writer, counted, nodes);
-    write_head(writer, tag, kv_stream_length(row), kv_stream_first_id(row), kv_stream_head(row));
-    walk = kv_stream_groups(row);
-    rdb_write_length(writer, walk.count);
-    for (struct stream_group group; kv_stream_next_group(&walk, &group);)
-        write_group(writer, row, tag, &group);
-    if (tag == RDB_STREAM_5)
-        write_idmp(writer, row, now_ms);
+    rdb_write_stream_head(writer, row, tag);
+    rdb_write_stream_groups(writer, row, tag, now_ms);
 }
 
 void rdb_write_stream_unused(struct rdb_writer *writer, unsigned tag)

@@ -78,6 +78,16 @@ static struct span commands_of(const struct kv *kv, struct tx_id id)
     return kv_row_get(kv, TX_BLIND, tx_key(id), &commands) ? commands : (struct span){0};
 }
 
+void blind_list_writes(const struct kv *kv, const struct tx_part *part, tx_write_visitor *visit, void *context)
+{
+    struct span commands = commands_of(kv, part->id);
+    deletion_list_writes(commands, visit, context);
+    for (struct write write; next_write(&commands, &write);)
+        visit(context,
+              &(struct tx_write){write.db, write.key, TX_WRITE_STRING, .string = write.value,
+                                 .deadline_ms = write.life_ms > 0 ? part->began_ms + write.life_ms : KV_NEVER});
+}
+
 /* ---- the locks: open addressing with linear probes, at most half full ---- */
 
 struct blind_lock {

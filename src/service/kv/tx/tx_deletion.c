@@ -64,6 +64,13 @@ static void execute(struct kv *kv, struct span commands)
     }
 }
 
+void deletion_list_writes(struct span commands, tx_write_visitor *visit, void *context)
+{
+    struct key_walk walk = {.commands = commands};
+    for (struct span key; next_key(&walk, &key);)
+        visit(context, &(struct tx_write){walk.command.flags & KV_FLAG_DATABASE, key, .kind = TX_WRITE_DELETES});
+}
+
 /* ---- the locks: open addressing with linear probes, at most two thirds full ---- */
 
 static struct deletion_locks locks_make(struct kv *kv, struct tx_id holder, uint32_t keys)

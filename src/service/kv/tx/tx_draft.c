@@ -213,6 +213,17 @@ void drafts_install(struct kv *kv, struct tx_id id)
     }
 }
 
+void drafts_list_writes(struct kv *kv, struct tx_id id, tx_write_visitor *visit, void *context)
+{
+    struct item item;
+    for (struct kv_row_walk walk = kv_row_walk(kv, DRAFTS, tx_key(id)); kv_row_next(&walk, &item);) {
+        struct place place = place_in(item, TX_ID_SIZE);
+        const struct entry *value = draft_value(kv, id, place.db, place.key, draft_in(item.value).epoch);
+        visit(context, &(struct tx_write){place.db, place.key, value != nullptr ? TX_WRITE_ENTRY : TX_WRITE_DELETES,
+                                          .entry = value});
+    }
+}
+
 uint64_t drafts_preview_bytes(struct kv *kv, struct tx_id id)
 {
     enum { KEY_ROOM = 256 };

@@ -22,6 +22,7 @@
 #include "service/kv/limits/kv_meter.h"
 #include "service/kv/store/kv_row.h"
 #include "service/kv/tx/tx.h"
+#include "service/kv/tx/tx_settle.h"
 
 #define TX_PARTS "tx parts"
 #define TX_LOCKS "tx locks"
@@ -124,6 +125,7 @@ void draft_install(struct kv *kv, uint32_t db, struct span key, const struct ent
 void drafts_add_messages(struct kv *kv, struct tx_id id, uint32_t epoch, struct span notices);
 void drafts_undo(struct kv *kv, struct tx_part *part, uint32_t from_epoch);
 void drafts_end(struct kv *kv, struct tx_id id, bool commits);
+void drafts_list_writes(struct kv *kv, struct tx_id id, tx_write_visitor *visit, void *context);
 /* Installs them and keeps them, for a preview. The second returns about how much memory that and its undoing take. */
 void drafts_install(struct kv *kv, struct tx_id id);
 uint64_t drafts_preview_bytes(struct kv *kv, struct tx_id id);
@@ -172,6 +174,7 @@ bool blind_suits(const struct kv_call *call, const struct tx_step *step);
 bool blind_run(struct kv_call *call, const struct tx_step *step, struct tx_part *part);
 /* Executes the part's commands, or forgets them, and releases their keys. */
 void blind_end(struct kv *kv, const struct tx_part *part, bool commits);
+void blind_list_writes(const struct kv *kv, const struct tx_part *part, tx_write_visitor *visit, void *context);
 bool blind_holder(const struct kv *kv, struct span key, struct tx_id *out);
 bool blind_holds_any(const struct kv *kv, struct tx_id id, key_test *test, void *context);
 bool blind_holds_prefix(const struct kv *kv, struct span prefix);
@@ -187,6 +190,7 @@ bool deletion_suits(const struct kv_call *call, const struct tx_step *step);
 bool deletion_run(struct kv_call *call, const struct tx_step *step, struct tx_part *part);
 bool deletion_is_first_of(struct span commands);
 void deletion_end(struct kv *kv, struct span commands, bool commits);
+void deletion_list_writes(struct span commands, tx_write_visitor *visit, void *context);
 bool deletion_holder(const struct kv *kv, struct span key, struct tx_id *out);
 /* The first key that begins with the prefix, which may be empty. */
 bool deletion_find_key(struct span commands, struct span prefix, struct span *out);

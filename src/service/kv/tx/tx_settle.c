@@ -32,6 +32,31 @@ static bool is_listed(struct span ids, struct span id)
     return false;
 }
 
+static bool changes_whole_group(const struct kv *kv)
+{
+    for (uint32_t db = 0; kv->tx.exclusive.held && db < KV_DATABASES; db++)
+        if (exclusive_changes(kv, db))
+            return true;
+    return kv->tx.exclusive.held && exclusive_has_postponed(kv);
+}
+
+bool tx_list_writes(struct kv *kv, struct span commits, tx_write_visitor *visit, void *context)
+{
+    struct kv_row_walk walk = kv_row_walk(kv, TX_PARTS, (struct item_key){0});
+    bool are_all = true;
+    for (struct item item; kv_row_next(&walk, &item);) {
+        struct tx_part part = part_in(item);
+        if (part.state != TX_PREPARED || !is_listed(commits, item.key))
+            continue;
+        are_all &= !changes_whole_group(kv);
+        if (part.blind)
+            blind_list_writes(kv, &part, visit, context);
+        else
+            drafts_list_writes(kv, part.id, visit, context);
+    }
+    return are_all;
+}
+
 /* Letters to outside participants go too. They would name the new cluster, under which nothing was prepared. */
 struct tx_settled tx_settle(struct kv *kv, struct span commits)
 {

@@ -1,0 +1,26 @@
+/* Refusing or leaving out (omissions.h). */
+#include "tools/copy/omissions.h"
+
+#include "tools/common/moving.h"
+
+enum { TOLD_MAX = 1000 };
+
+void omit(struct omissions *omissions, struct span name, const char *why, const char *remedy)
+{
+    if (!omissions->are_allowed)
+        moving_fail("%s %s; %s%s--skip-unsupported leaves it out", moving_quoted(name), why,
+                    remedy != nullptr ? remedy : "", remedy != nullptr ? ". Or " : "");
+    if (omissions->told.heap == nullptr)
+        intern_init(&omissions->told, moving_heap());
+    uint32_t count = omissions->told.count;
+    if (count < TOLD_MAX && intern_id(&omissions->told, name) == count)
+        moving_warn("%s %s, so it is left out%s", moving_quoted(name), why,
+                    count + 1 == TOLD_MAX ? ". Further ones are not named" : "");
+}
+
+void omissions_check(struct omissions *omissions, struct state state)
+{
+    uint32_t place = 0;
+    for (const char *group; (group = state_next_lacking_group(state, &place)) != nullptr;)
+        omit(omissions, span_string(group), "is a group whose protocol keeps no common log of its keys", nullptr);
+}
