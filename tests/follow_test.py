@@ -122,11 +122,11 @@ class ToRedis(WithFollow):
         self.to_redis().fails('"jobs" is a queue')
         self.ours("DEL jobs")
         run = self.to_redis().says("following.")
-        token = self.ours("LOCK door 60000")
+        token = self.ours("LOCK.ACQUIRE door TTL 60000")
         run.fails('"door" is a lock')
         self.ours.lines(["DEL kept", "QUEUE.PUT kept one"])
         said = self.to_redis("--skip-unsupported").says("following.").ends()
-        self.ours("UNLOCK door", token)
+        self.ours("LOCK.RELEASE door", token)
         self.assertIn('"kept" is a queue, which has no form in Redis, so it is left out', said)
         self.assertEqual(self.theirs("DBSIZE"), 0)
 
@@ -170,7 +170,8 @@ class ToLines(WithFollow):
                 for line in self.reader.lines[before:-1]]
 
     def has_all(self):
-        self.assertTrue(self.reader.keys == {key: as_read(*each) for key, each in contents(self.ours).items()})
+        wanted = {key: as_read(*each) for key, each in contents(self.ours).items()}
+        self.assertEqual([key for key in wanted | self.reader.keys if wanted.get(key) != self.reader.keys.get(key)], [])
 
     def test_a_small_change_of_a_large_value_is_a_short_line(self):
         fill(self.ours)
@@ -213,6 +214,7 @@ class ToLines(WithFollow):
         for segment in Path(self.folder).glob("*/lines-*"):
             os.utime(segment, (0, 0))
         self.ours("DEL user:1")
+        self.cluster.make_checkpoints()
         self.to_lines("--from", self.reader.position, *prefixes).says("a snapshot follows").ends()
         self.assertEqual(sorted(key for _, key in self.reader.keys), [b"order:1", b"user:2", b"user:old"])
         self.to_lines("--from", lines[0]["position"], *prefixes).fails("older than --keep")

@@ -267,7 +267,7 @@ class Moving(WithCluster):
 
     def test_fields_keep_their_deadlines(self):
         self.ours.lines(["HSET h a 1 b 2", f"HPEXPIREAT h {LATER_MS} FIELDS 1 b"])
-        self.ends(self.start("export", self.file), 1, 'fields of "h" expire')
+        self.ends(self.start("export", self.file), 1, '"h" has fields that expire')
         self.assertEqual(os.listdir(self.folder), [])
         self.ends(self.start("export", self.file, "--for", "valkey"))
         self.ends(self.start("import", self.file, "--replace"))
@@ -300,9 +300,9 @@ class Moving(WithCluster):
         self.ours("SET large", random.Random(1).randbytes(100_000))
         self.file.write_bytes(b"yesterday")
         result = subprocess.run(["prlimit", "--fsize=50000", PROGRAM, "export", self.file, "-p", str(self.port)],
-                                capture_output=True, text=True)
+                                capture_output=True, text=True, env=os.environ | {"TMPDIR": self.folder})
         self.assertEqual(result.returncode, 1, result.stderr)
-        self.assertIn(f"there is no room for {self.file}", result.stderr)
+        self.assertIn("File too large", result.stderr)
         self.assertEqual((os.listdir(self.folder), self.file.read_bytes()), (["dump.rdb"], b"yesterday"))
 
     def test_an_export_does_not_replace_a_backup(self):

@@ -10,6 +10,7 @@ import subprocess
 import tempfile
 import time
 
+from follow_model import Follow
 from gateway_cluster import Process
 from support.cluster import Cluster
 from support.container import pretend_container
@@ -24,6 +25,11 @@ MIB, VALUE_BYTES, BATCH, PATIENCE_S = 1 << 20, 4000, 100, 600
 
 def value(number):
     return f"{number:010}" * (VALUE_BYTES // 10)
+
+
+def peak_of(pid):
+    with open(f"/proc/{pid}/status", encoding="ascii") as status:
+        return next(line.split()[1] for line in status if "VmHWM" in line)
 
 
 class Story:
@@ -51,8 +57,7 @@ class Story:
         for first in range(0, self.count, BATCH):
             numbers = range(first, first + BATCH)
             assert client("MGET " + " ".join(f"k{n}" for n in numbers)) == [value(n) for n in numbers], first
-        with open(f"/proc/{pid}/status", encoding="ascii") as status:
-            self.judge_peak("a node has all values", next(line.split()[1] for line in status if "VmHWM" in line))
+        self.judge_peak("a node has all values", peak_of(pid))
 
     def check_members(self):
         for node in self.cluster.nodes:
@@ -133,6 +138,29 @@ class Story:
             self.tool("import", self.path("dump.rdb"), "-p", port)
             self.check(port, pid)
 
+    def follow(self):
+        """Each value changes while the tool holds the former state, and while a backup follows too."""
+        def take(line):
+            if "key" in line and line["key"].startswith("k"):
+                lengths[line["key"]] = len(line["value"])
+
+        lengths, client = {}, Client(self.port)
+        saving = Process(self.path("save.log"), "backup", "save", self.path("backup"), "--follow", "-p", str(self.port)).start()
+        run = Follow("--to", "-", "-p", self.port, "--data", self.path("follow"), take=take)
+        try:
+            run.says("following.")
+            assert list(lengths.values()) == self.count * [VALUE_BYTES]
+            for first in range(0, self.count, BATCH):
+                client(*(f"APPEND k{n} x" for n in range(first, first + BATCH)))
+            until("all changes are told", lambda: set(lengths.values()) == {VALUE_BYTES + 1} or run.check(), PATIENCE_S)
+            self.judge_peak("follow has told all twice", peak_of(run.process.pid))
+            self.judge_peak("a backup has followed", peak_of(saving.process.pid))
+            assert os.path.getsize(self.path("backup")) < 1.3 * self.count * VALUE_BYTES
+            run.ends()
+        finally:
+            run.kill()
+            saving.kill()
+
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
@@ -152,6 +180,7 @@ def main():
                 story.say(step.__name__)
                 step()
             story.export_and_import()
+            story.follow()
 
 
 if __name__ == "__main__":

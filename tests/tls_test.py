@@ -384,7 +384,8 @@ class OneNode(Case):
 
     def test_export_and_import_need_the_permissions_that_the_manual_names(self):
         common = "+@read +select +config|get +lockstep|status +group.list +group.info"
-        for user, rules in ("none", ""), ("out", f"%R~* +function|dump {common}"), \
+        backup = "+backup.offer +backup.state +backup.log +backup.mark"
+        for user, rules in ("none", ""), ("out", f"+group.directory +lockstep|status {backup}"), \
                            ("in", f"~* +@write +@transaction {common}"):
             self.client.execute_command("ACL", "SETUSER", user, "on", "nopass", *rules.split())
         self.client.execute_command("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function() end)")
@@ -409,6 +410,13 @@ class OneNode(Case):
         self.assertEqual(moving.returncode, 0, text("import.log"))
         self.assertTrue(self.client.mget("before", "after") == [value, value])
         self.assertIn("keys: 2", run(PROGRAM, "export", "out.rdb", "-p", self.port, *CLIENT))
+        following = self.spawn("follow.log", PROGRAM, "follow", "-p", self.port, *CLIENT, *flags(
+            "to", f"rediss://127.0.0.1:{self.spare}", "to-cacert", "other/ca.crt", "to-cert", "other/client.crt",
+            "to-key", "other/client.key"))
+        until(lambda: "following" in text("follow.log") or following.poll() is not None)
+        self.client.set("back", 1)
+        following.terminate()
+        self.assertEqual((following.wait(PATIENCE_S), source.get("back")), (0, b"1"), text("follow.log"))
 
 
 class Clusters(Case):

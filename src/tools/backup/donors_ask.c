@@ -52,7 +52,11 @@ void donors_let_go(struct donors *donors)
 
 static int note_failure(struct donors *donors, const struct cluster_link *link, enum cluster_outcome outcome)
 {
-    snprintf(donors->why, sizeof donors->why, "%s", link->why);
+    bool lacks_rights = link->client != NULL && cluster_error_is(link, "NOPERM");
+    snprintf(donors->why, sizeof donors->why, "%.380s%s", link->why,
+             lacks_rights ? ". It needs +group.directory +lockstep|status +backup.offer +backup.state +backup.log "
+                            "+backup.mark"
+                          : "");
     donors->hopeful |= outcome == CLUSTER_BUSY || outcome == CLUSTER_TIMEOUT;
     if (link->client == NULL)
         return outcome == CLUSTER_TIMEOUT ? ERROR_TIMEOUT : ERROR_IO;

@@ -177,13 +177,20 @@ static bool make_point(struct copy *copy)
     return true;
 }
 
-/* A group that was dropped may lack the end of a round for ever. So a round is given up once the next has begun. */
+/* The tape may never have a group's end of the round, as when that group has been dropped. So the round is given up if
+ * it is known not to be the last point. */
+static bool has_successor(const struct copy *copy)
+{
+    return copy->proposed_round > copy->round ||
+           tape_directory_version(copy->tape) > status_of(copy->groups[0]).directory->version;
+}
+
 static enum finding finish_round(struct copy *copy)
 {
     enum finding finding;
     while ((finding = run_others(copy)) == NEEDS_TAPE && copy_scan(copy))
         continue;
-    if (finding == NEEDS_TAPE && copy->proposed_round <= copy->round)
+    if (finding == NEEDS_TAPE && !has_successor(copy))
         return NEEDS_TAPE;
     bool is_point = finding == FOUND_POINT && make_point(copy);
     copy->has_passed_point = !is_point && (copy->has_passed_point || finding != FOUND_NONE);

@@ -43,6 +43,13 @@ struct key_change {
     struct value old, new;
 };
 
+/* A shard's clock may be a little ahead of the time of a point. */
+static inline bool key_change_is_expiry(const struct key_change *change, int64_t point_ms)
+{
+    enum { AHEAD_MS = 1000 };
+    return change->new.entry == nullptr && entry_deadline_ms(change->old.entry) <= point_ms + AHEAD_MS;
+}
+
 struct change_visitor {
     /* All keys of that database are gone. Those that it has now follow as new ones. It may be NULL. */
     void (*flush)(void *context, uint32_t db);

@@ -193,6 +193,11 @@ uint64_t tape_cluster(const struct tape *tape)
     return tape->news->cluster;
 }
 
+uint64_t tape_directory_version(const struct tape *tape)
+{
+    return tape->news->directory_version;
+}
+
 int64_t tape_silence_ns(const struct tape *tape)
 {
     return clock_monotone_ns() - tape->news->heard_ns;

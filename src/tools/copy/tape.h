@@ -62,6 +62,8 @@ void tape_rewind(struct tape *tape, struct tape_place chapter);
 void tape_forget(struct tape *tape, uint32_t file);
 
 uint64_t tape_cluster(const struct tape *tape);
+/* Of the list of groups, at the last save. */
+uint64_t tape_directory_version(const struct tape *tape);
 /* The cluster's time, from when the recorder last heard of it and the time that has passed since. */
 int64_t tape_now_ns(const struct tape *tape);
 /* How long ago that was. */

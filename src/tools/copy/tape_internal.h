@@ -13,7 +13,7 @@ struct tape_news {
     /* The recorder writes these. All archives before `file` are complete. */
     _Atomic uint32_t file;
     _Atomic uint64_t sizes[2]; /* of what is saved in an archive, by its number */
-    _Atomic uint64_t cluster;
+    _Atomic uint64_t cluster, directory_version;
     _Atomic int64_t saved_ns, heard_ns; /* the cluster's time at the last save, and the monotone one */
     _Atomic uint64_t answered;          /* a value of `asked`, */
     struct tape_place answer;           /* and where the exact save for it has ended */

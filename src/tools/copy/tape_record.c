@@ -23,6 +23,7 @@ static void publish(const struct saving *saving)
     const struct recording *recording = (const struct recording *)saving->wish;
     struct tape_news *news = recording->news;
     news->cluster = saving->writer.saved.cluster;
+    news->directory_version = saving->offers.directory.version;
     news->saved_ns = saving->writer.saved.saved_ns;
     news->heard_ns = clock_monotone_ns();
     news->sizes[recording->file % 2] = saving->writer.saved.size;

@@ -170,11 +170,27 @@ static void follow(struct following *following)
         if (!has_stepped)
             uv_sleep(NAP_MS);
     }
+}
+
+static void end(struct following *following)
+{
+    struct receiver *receiver = following->receiver;
+    bool leaves = ending_signal == SIGUSR1;
     moving_say("ending: catching up with the cluster. Ctrl-C ends it at once");
     tape_sync(following->tape);
     catch_up(following);
+    receiver->verify(receiver, held_of(following));
+    if (leaves) {
+        following->changes = 0;
+        tape_sync(following->tape);
+        catch_up(following);
+    }
+    if (leaves && following->changes > 0)
+        moving_warn("the cluster still takes writes, and later ones are not passed on; keys changed since the "
+                    "comparison: %" PRIu64,
+                    following->changes);
     tape_close(following->tape);
-    receiver->end(receiver, held_of(following), ending_signal == SIGUSR1);
+    receiver->end(receiver, held_of(following), leaves);
 }
 
 /* ---- the command line ---- */
@@ -251,6 +267,7 @@ static int run(int argc, char **argv)
     following.tape = tape_open(wish.directory, &wish.tape);
     following.copy = copy_create(following.tape);
     follow(&following);
+    end(&following);
     return CLI_OK;
 }
 

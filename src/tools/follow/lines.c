@@ -21,7 +21,8 @@ struct lines {
     struct omissions *omissions;
     struct journal *journal;
     struct time_text time; /* of the point that is being told */
-    uint64_t changes;      /* on the way to it */
+    uint64_t changes, expiries; /* on the way to it; the second are among the first */
+    int64_t time_ms;
     struct buffer text;
 
     /* The key that is being told. */
@@ -264,6 +265,7 @@ static void take_key(void *context, const struct key_change *given)
         has_told = true;
     }
     lines->changes += has_told;
+    lines->expiries += key_change_is_expiry(&change, lines->time_ms);
 }
 
 static void take_flush(void *context, uint32_t db)
@@ -280,7 +282,8 @@ static void take_flush(void *context, uint32_t db)
 
 static void tell_changes(struct lines *lines, struct state old, struct state new)
 {
-    lines->changes = 0;
+    lines->changes = lines->expiries = 0;
+    lines->time_ms = state_time_ns(new) / NS_PER_MS;
     state_changes(old, new, &(struct change_visitor){take_flush, take_key, lines, "making lines"});
 }
 
@@ -324,7 +327,7 @@ static uint64_t step(struct receiver *receiver, struct state old, struct state n
     tell_changes(lines, old, new);
     if (lines->changes > 0 || must_note)
         end_point(lines, new, lines->changes > 0);
-    return lines->changes;
+    return lines->changes - lines->expiries;
 }
 
 static void do_nothing(struct receiver *, struct state) {}
@@ -347,7 +350,7 @@ struct receiver *lines_open(const struct lines_wish *wish, const char *directory
                             struct omissions *omissions)
 {
     struct lines *lines = moving_allocate(sizeof *lines);
-    *lines = (struct lines){{stands_at, do_nothing, begin, step, do_nothing, end}, wish, .omissions = omissions};
+    *lines = (struct lines){{stands_at, do_nothing, begin, step, do_nothing, do_nothing, end}, wish, .omissions = omissions};
     lines->journal = journal_open(directory, filter_of(&wish->prefixes), wish->keep_ns, output);
     if (journal_is_position(wish->from)) {
         journal_print_after(lines->journal, wish->from);

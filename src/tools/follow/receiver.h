@@ -13,10 +13,12 @@ struct receiver {
     void (*resume)(struct receiver *receiver, struct state held);
     /* Once, with the first state that has all that was acknowledged before the start. */
     void (*begin)(struct receiver *receiver, struct state held, bool is_fed);
-    /* Returns how many keys have changed. With `must_note` it remembers the point durably even if none has. */
+    /* Returns how many keys have changed, without those that have expired. With `must_note` it remembers the point durably even if none has. */
     uint64_t (*step)(struct receiver *receiver, struct state old, struct state new, bool must_note);
     /* About once a second. */
     void (*look)(struct receiver *receiver, struct state held);
+    /* Fails unless it has that state, as far as that can be seen. */
+    void (*verify)(struct receiver *receiver, struct state held);
     /* Says `done`. With `leaves` no later run is to go on with it. */
     void (*end)(struct receiver *receiver, struct state held, bool leaves);
 };

@@ -72,6 +72,7 @@ static void recover(struct target *target, struct state old)
 
 struct stepping {
     struct target *target;
+    int64_t time_ms;
     uint64_t changes;
 };
 
@@ -79,9 +80,9 @@ static void take_key(void *context, const struct key_change *change)
 {
     struct stepping *stepping = context;
     struct target *target = stepping->target;
-    stepping->changes += target_write_key(target, &(struct key_change){change->db, change->key,
-                                                                       target_fit(target, change, false),
-                                                                       target_fit(target, change, true)});
+    const struct key_change fitted = {change->db, change->key, target_fit(target, change, false),
+                                      target_fit(target, change, true)};
+    stepping->changes += target_write_key(target, &fitted) && !key_change_is_expiry(&fitted, stepping->time_ms);
 }
 
 static void take_flush(void *context, uint32_t db)
@@ -96,7 +97,7 @@ static void take_flush(void *context, uint32_t db)
 
 static uint64_t write_changes(struct target *target, struct state old, struct state new)
 {
-    struct stepping stepping = {.target = target};
+    struct stepping stepping = {target, .time_ms = state_time_ns(new) / NS_PER_MS};
     if (old.copy == new.copy && old.side == new.side)
         return 0;
     state_changes(old, new, &(struct change_visitor){take_flush, take_key, &stepping, "passing changes on"});
@@ -221,7 +222,7 @@ static void look(struct receiver *receiver, struct state held)
     (void)deliver(target, held, held, true);
 }
 
-static void end(struct receiver *receiver, struct state held, bool leaves)
+static void verify(struct receiver *receiver, struct state held)
 {
     struct target *target = (struct target *)receiver;
     struct comparison found;
@@ -235,13 +236,19 @@ static void end(struct receiver *receiver, struct state held, bool leaves)
     if (found.differences > 0)
         moving_fail("%s is not equal to the cluster: %s (differences: %" PRIu64 "). Start again with --replace",
                     address_of(target), found.first, found.differences);
+    moving_say("compared: both sides are equal; keys: %" PRIu64, found.keys);
+}
+
+static void end(struct receiver *receiver, struct state held, bool leaves)
+{
+    struct target *target = (struct target *)receiver;
     if (leaves) {
         requests_add(&target->questions, "DEL " TARGET_MARK);
         if (!target_ask(target, nullptr))
             moving_fail("%s; it was equal to the cluster, and may still have the key " TARGET_MARK, target->why);
     }
-    moving_say("done: %s equals the cluster as of %s; keys: %" PRIu64 "%s", address_of(target),
-               time_text(state_time_ns(held)).text, found.keys,
+    moving_say("done: %s equals the cluster as of %s%s", address_of(target),
+               time_text(state_time_ns(held)).text,
                leaves ? "" : ". It keeps the key " TARGET_MARK ", so that the next start goes on from there");
 }
 
@@ -249,7 +256,7 @@ struct receiver *target_open(const struct source *server, bool replaces, struct 
 {
     struct target *target = moving_allocate(sizeof *target);
     uint64_t drawn[2];
-    *target = (struct target){{stands_at, resume, begin, step, look, end}, server, omissions, replaces, .db = -1};
+    *target = (struct target){{stands_at, resume, begin, step, look, verify, end}, server, omissions, replaces, .db = -1};
     intern_init(&target->writing_commands, moving_heap());
     if (getentropy(drawn, sizeof drawn) != 0)
         moving_fail("the system has no random numbers");

@@ -1,5 +1,6 @@
 /* Rows of items beside a plain array. */
 #include "base/test_seed.h"
+#include "service/kv/store/items_shared.h"
 #include "service/kv/store/kv_shelf_test.h"
 
 enum { MODEL_MAX = 20000, VALUE_MAX = 70000, PATH_HEAD = 40 };
@@ -155,6 +156,36 @@ static void test_the_digest_tells_orders_apart(void **)
     heap_destroy_system(pool.heap);
 }
 
+static void test_versions_of_a_row_share_all_but_the_changed_blocks(void **)
+{
+    enum { COUNT = 200000, CHANGES = 20, BLOCK_ITEMS_MAX = 300 };
+    struct item_pool pool = {.heap = heap_create_system(1 << 30)};
+    struct items new = {.pool = &pool};
+    for (uint64_t rank = 0; rank < COUNT; rank++)
+        items_insert(&new, rank, NULL, span_of(&rank, sizeof rank));
+    const struct items old = items_copy(&new);
+    for (uint64_t change = 0; change < CHANGES; change++) {
+        if (change % 2 == 0)
+            items_erase(&new, change * 9001, 7);
+        else
+            items_insert(&new, change * 9001, NULL, span_string("new"));
+    }
+    struct shared_runs runs;
+    uint64_t shared = 0, old_end = 0, new_end = 0;
+    assert_true(items_shared(&old, &new, pool.heap, &runs));
+    for (const struct shared_run *run = runs.list; run < runs.list + runs.count; run++) {
+        assert_true(run->one >= old_end && run->other >= new_end);
+        for (uint64_t i = 0; i < run->count; i++)
+            assert_true(span_equal(items_at(&old, run->one + i).value, items_at(&new, run->other + i).value));
+        old_end = run->one + run->count;
+        new_end = run->other + run->count;
+        shared += run->count;
+    }
+    assert_in_range(shared, COUNT - CHANGES * BLOCK_ITEMS_MAX, COUNT - CHANGES);
+    assert_in_range(runs.count, CHANGES, CHANGES * 60);
+    heap_destroy_system(pool.heap);
+}
+
 /* At the head, at the tail, and on either side of a place in the middle; then thinned out. */
 static void test_memory_follows_the_bytes_however_a_row_grows(void **state)
 {
@@ -182,6 +213,7 @@ int main(void)
         cmocka_unit_test(test_rows_and_their_copies_follow_the_model),
         cmocka_unit_test(test_they_do_so_while_their_leaves_go_cold),
         cmocka_unit_test(test_the_digest_tells_orders_apart),
+        cmocka_unit_test(test_versions_of_a_row_share_all_but_the_changed_blocks),
         cmocka_unit_test(test_memory_follows_the_bytes_however_a_row_grows),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
