@@ -74,9 +74,8 @@ static void repeat_commands(struct span commands)
 {
     struct request_words words = {0}, again = {0};
     struct requests written = {0};
-    struct rewriting rewriting;
     while (aof_take(&commands, &words)) {
-        rewrite_command(&words, &rewriting);
+        (void)rewrite_command(&words);
         requests_clear(&written);
         requests_repeat(&written, &words);
         struct span rest = buffer_span(&written.bytes);

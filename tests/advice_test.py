@@ -853,6 +853,13 @@ def writes_are_paused(site):
 
 
 @case
+def an_import_has_died(site):
+    one, = site.start(1)
+    one.insist("IMPORT.BEGIN")
+    site.follow("unfinished-import", "served as they are")
+
+
+@case
 def clients_are_many(site):
     one, = site.start(1, maxclients=40)
     site.clients = [Client(one.port) for _ in range(37)]

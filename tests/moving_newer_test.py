@@ -7,6 +7,7 @@ usage: moving_newer_test.py [CLASS.test_NAME]...
 import os
 import shutil
 import signal
+import subprocess
 import time
 import unittest
 from pathlib import Path
@@ -89,6 +90,20 @@ class Formats(WithServers):
             self.same_as(program)
         self.ends(self.start("export", self.file, "--for", "valkey"), 1, "--for redis8")
         self.knows_producers(self.ours)
+        self.knows_producers(self.theirs)
+
+    def test_a_snapshot_has_the_oldest_format_that_holds_the_data(self):
+        """Among the plain data are streams whose nodes differ between Redis 7.0 and 8.8."""
+        fill(self.ours)
+        of_streams = [line for line in WRITES_OF[REDIS] if line.startswith("X")]
+        for writes, version in (WRITES, b"0012"), (of_streams, b"0014"):
+            self.ours.lines(writes)
+            self.ours.lines(["HSET far a 1", f"HPEXPIREAT far {2 ** 48} FIELDS 1 a"])
+            subprocess.run(["redis-cli", "-p", str(self.port), "--rdb", self.file], check=True, capture_output=True)
+            self.assertEqual(self.file.read_bytes()[:9], b"REDIS" + version)
+            self.theirs = self.start_redis(program=REDIS).client
+            self.same_as(REDIS)
+            self.assertEqual(self.theirs("HPEXPIRETIME far FIELDS 1 a"), [2 ** 48 - 1])
         self.knows_producers(self.theirs)
 
     def test_a_large_stream_keeps_its_producers(self):
@@ -280,7 +295,7 @@ class Unsupported(WithServers):
         self.theirs("ACL SETUSER mover on >secret +psync +replconf +info")
         self.names(self.start("import", "--from", self.redis.url.replace("//", "//mover:secret@")), 1, "NOPERM")
         process = self.start("import", "--from", self.redis.url, "--skip-unsupported")
-        until("the copy is made", lambda: self.ours("EXISTS a b c d") == 4)
+        until("the copy is made", lambda: self.inspector()("EXISTS a b c d") == 4)
         self.theirs.lines(["ARSET later 0 a", "COPY array a REPLACE", "RENAME vectors b", "MOVE c 17", "INCR d"])
         process.send_signal(signal.SIGUSR1)
         self.names(process, 0, '"later" is an array')

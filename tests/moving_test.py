@@ -169,14 +169,25 @@ class WithCluster(unittest.TestCase):
     def setUpClass(cls):
         cls.cluster = Cluster(cls.enterClassContext(tempfile.TemporaryDirectory()), "raft", "--request-timeout", "30s")
         cls.addClassCleanup(cls.cluster.end)
+        cls.prepare(cls.cluster)
         cls.cluster.start()
+
+    @classmethod
+    def prepare(cls, cluster):
+        """Changes the cluster before it starts."""
 
     def setUp(self):
         self.folder = self.enterContext(tempfile.TemporaryDirectory())
         self.file = Path(self.folder, "dump.rdb")
         self.port = self.cluster.ports[0]
         self.ours = Client(self.port)
-        self.ours.lines(["FLUSHALL", "FUNCTION FLUSH", "CONFIG SET proto-max-bulk-len 64mb maxmemory 0"])
+        self.ours.lines(["IMPORT.END", "FLUSHALL", "FUNCTION FLUSH", "CONFIG SET proto-max-bulk-len 64mb maxmemory 0"])
+
+    def inspector(self, port=None):
+        """A client that reaches the keys while an import is unfinished."""
+        client = Client(port or self.port)
+        client("CLIENT NO-TOUCH ON")
+        return client
 
     def start_redis(self, *options, program=None):
         server = Redis(self.folder, *options, program=program)
@@ -365,6 +376,24 @@ class Moving(WithCluster):
         self.same(self.theirs, self.ours, b"seen-time")
         self.assertEqual(self.ours("FCALL twice 0 21"), 42)
 
+    def test_a_login_may_be_in_the_url_or_in_the_environment(self):
+        self.theirs.lines(["CONFIG SET repl-diskless-sync no", "ACL SETUSER mover on >p@ss ~* +@all",
+                           "ACL SETUSER open on nopass ~* +@all", "CONFIG SET requirepass main"])
+        self.ours("ACL SETUSER taker on >own ~* +@all")
+        self.addCleanup(self.ours, "ACL DELUSER taker")
+        for login, password, status, saying in [
+                ("mover@", "p@ss", 0, "done"), ("mover:@", "p@ss", 0, "done"), ("mover:p%40ss@", "other", 0, "done"),
+                ("", "main", 0, "done"), (":main@", "", 0, "done"), ("open:@", "", 0, "done"),
+                ("main@", "", 0, "is taken as the password"), ("mover@", "", 1, "put its password into IMPORT_AUTH"),
+                ("mover@", "main", 1, "WRONGPASS"), ("mover:a%00b@", "", 2, "%25"), ("", "x" * 1024, 2, "1023 bytes")]:
+            with self.subTest(login=login, password=password):
+                url = self.redis.url.replace("//", f"//{login}")
+                self.ends(self.start("import", "--replace", "--from", url, "--user", "taker", REDISCLI_AUTH="own",
+                                     IMPORT_AUTH=password), status, saying, given=b"\n")
+        for environment, saying in (({}, "taker without a password; put it into REDISCLI_AUTH"),
+                                    ({"LOCKSTEP_REQUIREPASS": "main"}, "password in LOCKSTEP_REQUIREPASS")):
+            self.ends(self.start("import", "--from", self.redis.url, "--user", "taker", **environment), 1, saying)
+
     def test_a_node_is_no_source(self):
         self.ends(self.start("import", "--from", f"redis://127.0.0.1:{self.cluster.nodes[0].port}"), 1, "is lockstep")
 
@@ -382,7 +411,7 @@ class Moving(WithCluster):
         master.client.lines(["DEBUG SET-ACTIVE-EXPIRE 0", "SET brief 1 PX 1", "SELECT 1",
                              f"SET long 1 PXAT {LATER_MS}", "HSET h a 1", "SET beat 1"])
         until("the replica has all", lambda: b"db1:keys=3" in replica.client("INFO keyspace"))
-        until("the import has all", lambda: self.ours.lines(["SELECT 1", "EXISTS beat"])[1])
+        until("the import has all", lambda: self.inspector().lines(["SELECT 1", "EXISTS beat"])[1])
         self.ours("CLIENT PAUSE 60000 WRITE")
         process.send_signal(signal.SIGUSR1)
         self.says(process, b"switching")
@@ -417,7 +446,7 @@ class Moving(WithCluster):
         other = next(node for node in self.cluster.nodes if node is not leader)
         self.theirs("CONFIG SET repl-diskless-sync no repl-backlog-size 64mb")
         process = self.follow("-a", f"127.0.0.1:{leader.port},127.0.0.1:{other.port}")
-        reader = Client(other.port)
+        reader = self.inspector(other.port)
         reader("READONLY")
         for turn in range(6):
             self.theirs.lines(["MULTI", "INCR a", *[f"SET pad {'x' * 100_000}"] * 4, "INCR b", "EXEC"])
@@ -433,13 +462,15 @@ class Moving(WithCluster):
         leader.start()
         self.cluster.wait_whole("afterwards")
 
-    def test_a_lost_source_leaves_a_usable_copy(self):
+    def test_a_lost_source_leaves_a_copy_that_can_be_accepted(self):
         self.theirs.lines(["CONFIG SET repl-diskless-sync no", f"SET a 1 PXAT {LATER_MS}"])
         process = self.follow("--patience", "1")
         self.caught_up()
         last = contents(self.theirs)
         self.redis.end()
         self.ends(process, 1, "the source is lost")
+        self.assertRaisesRegex(redis.ResponseError, "^IMPORTING", self.ours, "GET a")
+        self.ends(self.start("import", "--accept"))
         self.assertEqual(contents(self.ours), last)
 
     def test_a_write_after_the_switch_is_reported(self):
@@ -452,10 +483,11 @@ class Moving(WithCluster):
         until("the source deletes a key by itself", lambda: not self.theirs("EXISTS brief"))
         self.ours("CLIENT UNPAUSE")
         self.ends(process, 1, "has taken writes since: 2.")
+        self.assertRaisesRegex(redis.ResponseError, "^IMPORTING", self.ours, "GET a")
 
     def test_a_stranger_in_the_cluster_is_counted(self):
         process = self.follow()
-        self.ours("SET stranger 1")
+        self.inspector()("SET stranger 1")
         self.ends(process, 1, "database 0 has 1 keys in the cluster and 0", given=b"\n")
 
 

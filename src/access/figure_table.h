@@ -96,7 +96,7 @@ struct figure_table {
     as_count stored_position, first_position, pending_updates, pending_reads;
     as_ms lag_ms, time_ahead_ms; as_bytes bytes_max, own_bytes_max, resident_bytes, disk_bytes_max;
     as_truth member, voter, follower, doubts, ordered, rests, leased, refuses_writes;
-    as_truth checkpoint_failed, checkpointing, adopting;
+    as_truth checkpoint_failed, checkpointing, adopting, importing, import_left;
     as_list progress; as_count stored;
 
     as_bytes reserve_bytes, limit_bytes, maxmemory, history_bytes;

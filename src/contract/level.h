@@ -11,7 +11,7 @@
  *       number tells its age; MQTT queues and routes from channels drop nothing; groups remember removed keys, and by
  *       how much their time is ahead; leases outlast nodes; a first split may stop half-way; values
  *       travel between groups as checkpoints have them; groups with a prefix know the prefixes within theirs, and
- *       are closed before they are dropped
+ *       are closed before they are dropped; groups know that an import is under way
  *
  * A directory that holds anything above level 1 says so in its identity, which an older build refuses. */
 #ifndef LOCKSTEP_CONTRACT_LEVEL_H
@@ -40,6 +40,7 @@ enum {
     LEVEL_RECORDS = 12,         /* transfers and loans consist of a checkpoint's records; any two groups use loans */
     LEVEL_ONE_KEYSPACE = 12,    /* groups with a prefix follow the rules of shards */
     LEVEL_LARGE = 12,           /* nodes grant disk, so that a group's data may exceed their memory */
+    LEVEL_IMPORTS = 12,         /* during an import nothing expires, and applications are refused */
     LEVEL_NEWEST = 12,
 };
 

@@ -128,6 +128,13 @@ struct service_commands {
     uint64_t updates, reads;
 };
 
+/* service/kv/kv_import.h */
+enum import_state {
+    IMPORT_NONE,
+    IMPORT_UNDER_WAY,
+    IMPORT_LEFT_BY_1_0, /* its keys are served, with deadlines that are 500 years late */
+};
+
 /* What a node tells of its copy for INFO. No part of the state: they begin at 0 with the node. */
 struct service_figures {
     uint64_t scripts;      /* that are stored */
@@ -140,6 +147,7 @@ struct service_figures {
     uint64_t changes;          /* commands that changed keys since the last checkpoint */
     uint64_t discarded, freed; /* large values and flushed databases that are freed piece by piece, and that were */
     uint32_t hidden_by;        /* a group whose prefix hides keys of this one, or 0 */
+    enum import_state import;
     struct service_commands commands;
     struct database_figures databases[SERVICE_DATABASES_MAX];
 };

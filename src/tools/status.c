@@ -17,6 +17,7 @@
 #include "tools/reach_options.h"
 #include "tools/watch/can_stop.h"
 #include "tools/watch/clock_rows.h"
+#include "tools/watch/findings.h"
 #include "tools/watch/quorums.h"
 #include "tools/watch/shard_rows.h"
 #include "tools/watch/site_lacks.h"
@@ -29,8 +30,9 @@ enum { ROWS_MAX = 17, TROUBLED_ROWS_MAX = 5 }; /* of a node; of one that has mor
 enum { SHARD_ROWS_MAX = 64 };
 
 struct cluster {
-    json_t *nodes;  /* of cluster_survey, each with its .shown_groups */
-    json_t *shards; /* shard_rows.h */
+    json_t *nodes;      /* of cluster_survey, each with its .shown_groups */
+    json_t *shards;     /* shard_rows.h */
+    const char *import; /* what is to be said of an unfinished one, or NULL */
 };
 
 static struct phrase escaped(const char *text)
@@ -405,6 +407,8 @@ static void add_answer(json_t *object, const struct cluster *cluster, const json
     json_object_set_new(object, "troubles", troubles_of(node));
     COPY(object, node, FIGURE(.waits));
     figure_set(object, .superseded, figure_holds(node, .superseded) ? json_true() : NULL);
+    if (cluster->import != NULL)
+        json_object_set_new(object, "unfinished_import", json_true());
     json_object_set_new(object, "wrong_answers_of", wrong_answers_json(node));
 }
 
@@ -463,7 +467,7 @@ static int verdict(const struct cluster *cluster)
         FOR_EACH (group, figure_list(node, .shown_groups))
             leader |= figure_holds(group, .leader);
     }
-    return leader ? CLI_OK : CLI_FAILED;
+    return leader && cluster->import == NULL ? CLI_OK : CLI_FAILED;
 }
 
 /* Such a cluster serves, so the exit status does not change. */
@@ -480,6 +484,9 @@ static void print_degraded(const struct cluster *cluster)
 
 static void print_verdict(const struct cluster *cluster)
 {
+    if (cluster->import != NULL)
+        printf("%s; unless it still runs, run `lockstep import` with --replace, --abandon or --accept\n",
+               cluster->import);
     FOR_EACH (node, cluster->nodes)
         if (figure_holds(node, .superseded))
             printf("node %" PRIu32 " refuses all reads and writes, because a standby site was promoted; send the "
@@ -606,6 +613,9 @@ static int show(const struct wish *wish, bool last)
         return !last && cluster_may_pass(outcome) ? TRY_AGAIN : complain(outcome, why);
     measure_lags(cluster.nodes);
     cluster.shards = shard_rows_of(cluster.nodes);
+    json_t *groups = groups_of(cluster.nodes);
+    cluster.import = unfinished_import(cluster.nodes, groups);
+    json_decref(groups);
     bool found = show_only(&cluster, wish->group);
     int result = verdict(&cluster);
     if (result != CLI_OK && !last)
@@ -687,5 +697,6 @@ const struct subcommand cli_status = {
         "answers; and transactions that have lasted a second. Of a node with more than 17 groups the table has the first,\n"
         "five that are in trouble, and a sum. The exit status is 0 if all nodes answer, belong to one cluster, and know\n"
         "the leader of each of their groups. A gateway must be connected with a quorum. A node without a port for\n"
-        "clients need only be connected and not suspected. With --can-stop it is 0 if that node can be stopped.\n"
+        "clients need only be connected and not suspected. It is 1 while an import is unfinished.\n"
+        "With --can-stop it is 0 if that node can be stopped.\n"
         "Otherwise it is 1."};

@@ -9,6 +9,7 @@
 #include "service/kv/kv.h"
 
 #include "service/kv/call/kv_answer.h"
+#include "service/kv/kv_import.h"
 #include "service/kv/kv_probe.h"
 #include "service/kv/kv_reclaim.h"
 #include "service/kv/kv_watchers.h"
@@ -347,6 +348,7 @@ static void kv_figures(const void *self, struct service_figures *out)
     out->discarded = kv->pool.discarded;
     out->scripts = kv_script_count(kv);
     out->hidden_by = kv->shard.others.hidden_by;
+    out->import = kv_import_state(kv);
     kv_wait_count_keys(kv, out);
     for (uint32_t db = 0; db < KV_DATABASES; db++)
         out->databases[db] = kv_shard_count_keys(kv, db);

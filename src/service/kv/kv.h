@@ -11,7 +11,7 @@ enum { KV_DATABASES = 16, KV_DIGEST_SIZE = 20 /* of the answer to OP_CONTENTS */
 enum kv_flag {
     KV_FLAG_DATABASE = KV_DATABASES - 1, /* a mask */
     KV_FLAG_RESP3 = 1 << 4,
-    KV_FLAG_NO_TOUCH = 1 << 5, /* what it reads does not count as used */
+    KV_FLAG_NO_TOUCH = 1 << 5, /* what it reads does not count as used, and an import does not refuse it */
     KV_FLAG_TRACKED = 1 << 10, /* its client may cache what it reads (NOTICE_READ) */
     KV_FLAG_FULL = 1 << 6,     /* the node that took it is over its limit, and has nothing to evict */
     KV_FLAG_FOLLOWS = 1 << 7,  /* an update of its connection was unanswered when it was handed in */

@@ -75,9 +75,14 @@ static void reclaim_fields(struct kv *kv, uint32_t db)
     }
 }
 
+static uint32_t expiring_databases(const struct kv *kv)
+{
+    return kv_is_importing(kv) ? 0 : kv->timed;
+}
+
 void kv_reclaim(struct kv *kv)
 {
-    for (uint32_t timed = kv->timed; timed != 0; timed &= timed - 1) {
+    for (uint32_t timed = expiring_databases(kv); timed != 0; timed &= timed - 1) {
         uint32_t db = (uint32_t)__builtin_ctz(timed);
         struct database *database = kv->databases[db];
         reclaim_keys(kv, db);
@@ -91,7 +96,7 @@ void kv_reclaim(struct kv *kv)
 int64_t kv_reclaim_due_ms(const struct kv *kv)
 {
     int64_t due_ms = KV_NEVER;
-    for (uint32_t timed = kv->timed; timed != 0; timed &= timed - 1) {
+    for (uint32_t timed = expiring_databases(kv); timed != 0; timed &= timed - 1) {
         uint32_t db = (uint32_t)__builtin_ctz(timed);
         int64_t keys_ms = keys_due_ms(kv, db), fields_ms = fields_due_ms(kv, db);
         if (keys_ms < due_ms)

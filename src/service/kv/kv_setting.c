@@ -1,5 +1,6 @@
 /* Replicated settings (kv_setting.h). Those that were set are items of the own row "settings": name, decimal value. */
 #include "service/kv/call/kv_value.h"
+#include "service/kv/kv_import.h"
 #include "service/kv/limits/kv_eviction_mark.h"
 #include "service/kv/store/kv_row.h"
 #include "service/users/kv_secrets.h"
@@ -13,6 +14,7 @@ const struct kv_setting_spec kv_setting_specs[KV_SETTING_COUNT] = {KV_SETTING_LI
 void kv_settings_load(struct kv *kv)
 {
     kv->has_peer_secret = kv_row_count(kv, PEER_SECRET_ROW) > 0;
+    kv_import_load(kv);
     struct kv_value row = kv_value_own(kv, "settings");
     for (size_t i = 0; i < KV_SETTING_COUNT; i++) {
         uint64_t rank;

@@ -77,7 +77,7 @@ struct kv_setting_spec {
 };
 extern const struct kv_setting_spec kv_setting_specs[KV_SETTING_COUNT];
 
-/* Fills kv.settings from the state. */
+/* Fills kv.settings from the state, and what else decides how commands execute. */
 struct kv;
 void kv_settings_load(struct kv *kv);
 

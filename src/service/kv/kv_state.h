@@ -2,7 +2,7 @@
  * kv_value.h.
  *
  * Time. `now` is the time of the last delivered update or tick; it alone decides what exists. A key whose deadline is
- * not after `now` is absent, whether its block has been reclaimed yet or not. */
+ * not after `now` is absent, whether its block has been reclaimed yet or not. Only an import suspends that. */
 #ifndef LOCKSTEP_SERVICE_KV_STATE_H
 #define LOCKSTEP_SERVICE_KV_STATE_H
 
@@ -31,6 +31,7 @@ enum kv_watcher {
     WATCHER_EVENTS = 1 << 3,       /* keyspace notifications are on */
     WATCHER_NOTICES = 1 << 4,      /* the present delivery is to make some */
     WATCHER_WAITERS = 1 << 5,      /* somebody waits for a key */
+    WATCHER_IMPORT = 1 << 7,       /* one is under way (kv_import.h) */
     WATCHERS_OF_CHANGES = WATCHER_TRANSFER | WATCHER_EVENTS | WATCHER_NOTICES | WATCHER_WAITERS,
 };
 
@@ -100,6 +101,18 @@ struct kv {
 static inline void kv_set_watcher(struct kv *kv, enum kv_watcher watcher, bool watches)
 {
     kv->watchers = watches ? kv->watchers | watcher : kv->watchers & ~(uint32_t)watcher;
+}
+
+static inline bool kv_is_importing(const struct kv *kv)
+{
+    return (kv->watchers & WATCHER_IMPORT) != 0;
+}
+
+/* Keys and fields with a deadline up to this one are absent. That includes the own database, which has the drafts of
+ * clients' keys. */
+static inline int64_t kv_expired_until_ms(const struct kv *kv)
+{
+    return kv_is_importing(kv) ? 0 : kv->now_ms;
 }
 
 /* Counts work that rows and the store do not see (kv_meter.h). */

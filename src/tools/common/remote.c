@@ -137,25 +137,31 @@ void remote_open(struct remote *remote)
     moving_leaves(NULL);
 }
 
-int64_t remote_count(struct remote *remote, int64_t db)
+void remote_count_each(struct remote *remote, int64_t counts[KV_DATABASES])
 {
-    requests_add(&remote->requests, "SELECT %d", db);
-    requests_add(&remote->requests, "DBSIZE");
+    for (int64_t db = 0; db < KV_DATABASES; db++) {
+        requests_add(&remote->requests, "SELECT %d", db);
+        requests_add(&remote->requests, "DBSIZE");
+    }
     struct resp_value answers = remote_ask(remote);
-    int64_t count = answer_at(&answers, 1)->integer;
+    for (size_t db = 0; db < KV_DATABASES; db++)
+        counts[db] = answer_at(&answers, 2 * db + 1)->integer;
     resp_value_free(&answers);
-    return count;
+}
+
+int64_t remote_count_all(struct remote *remote)
+{
+    int64_t counts[KV_DATABASES], sum = 0;
+    remote_count_each(remote, counts);
+    for (size_t db = 0; db < KV_DATABASES; db++)
+        sum += counts[db];
+    return sum;
 }
 
 static void add_scan(struct requests *requests, const struct remote_scan *scan, struct span cursor)
 {
     requests_add(requests, "SELECT %d", scan->db);
-    if (scan->hash != NULL)
-        requests_put(requests, "HSCAN %b %b NOVALUES", *scan->hash, cursor);
-    else
-        requests_put(requests, "SCAN %b", cursor);
-    if (scan->type != NULL)
-        requests_put(requests, "TYPE %b", span_string(scan->type));
+    requests_put(requests, "SCAN %b", cursor);
     requests_add(requests, scan->all_groups ? "COUNT %d ALLGROUPS" : "COUNT %d", scan->count);
 }
 

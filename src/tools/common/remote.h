@@ -5,6 +5,7 @@
 #include "admin/cluster.h"
 #include "admin/failover.h"
 #include "base/time.h"
+#include "service/kv/kv.h"
 #include "tools/common/requests.h"
 #include "tools/option.h"
 #include "tools/reach_options.h"
@@ -51,14 +52,14 @@ bool remote_misses_groups(struct remote *remote);
 /* Does a group have keys by a prefix? */
 bool remote_has_prefixes(struct remote *remote);
 
-int64_t remote_count(struct remote *remote, int64_t db);
+/* The keys of each database, in one exchange; and their sum. */
+void remote_count_each(struct remote *remote, int64_t counts[KV_DATABASES]);
+int64_t remote_count_all(struct remote *remote);
 
-/* A walk through the keys of a database, or the fields of a hash. Each that stays comes once. */
+/* A walk through the keys of a database. Each that stays comes once. */
 struct remote_scan {
     int64_t db, count;
-    const char *type;        /* of the keys; NULL: any */
-    const struct span *hash; /* NULL: keys */
-    bool all_groups;         /* whatever `database-scope` says */
+    bool all_groups; /* whatever `database-scope` says */
     struct resp_value answers;
 };
 /* An array of the next ones, not empty; NULL at the end. */

@@ -55,8 +55,9 @@ static void refuse_any_error(const struct resp_value *answers)
 }
 
 /* Without the mark, which a full cluster has no room for; and only once, or one might still come when all is copied. */
-static void flush_all(struct remote *remote)
+void batch_flush(struct batch *batch)
 {
+    struct remote *remote = batch->remote;
     struct resp_value answers;
     requests_add(&remote->requests, "FLUSHALL");
     requests_add(&remote->requests, "FUNCTION FLUSH");
@@ -64,16 +65,69 @@ static void flush_all(struct remote *remote)
         moving_fail("cannot empty the cluster: %s", remote->why);
     refuse_any_error(&answers);
     resp_value_free(&answers);
+    batch->number = 0;
+}
+
+static _Noreturn void lose_mark(void)
+{
+    moving_leaves(NULL);
+    moving_fail("the key " BATCH_MARK " was changed: by another `lockstep import`, a flush, or eviction; "
+                "`lockstep status` says whether the cluster serves");
+}
+
+static bool is_unknown_command(const struct resp_value *answer)
+{
+    return resp_value_is_error(answer) && strstr(answer->text, "unknown command") != NULL;
+}
+
+/* True when it is known to have happened. A cluster below LEVEL_IMPORTS has no import to end. */
+static bool try_tell(struct remote *remote, bool begins)
+{
+    struct resp_value answers;
+    requests_add(&remote->requests, "MULTI");
+    requests_add(&remote->requests, begins ? "IMPORT.BEGIN" : "IMPORT.END");
+    requests_add(&remote->requests, begins ? "EXISTS " BATCH_MARK : "DEL " BATCH_MARK);
+    requests_add(&remote->requests, "EXEC");
+    if (!remote_try(remote, &answers))
+        return false;
+    const struct resp_value *results = answer_at(&answers, 3);
+    bool happened = results->count > 0, is_unknown = happened && is_unknown_command(&results->items[0]);
+    if (is_unknown_command(&answers.items[1]) || (begins && is_unknown))
+        moving_fail("the cluster is too old for this import; upgrade all its nodes, and run `lockstep level raise`");
+    refuse_any_error(&answers);
+    if (!is_unknown)
+        refuse_any_error(results);
+    if (!happened)
+        snprintf(remote->why, sizeof remote->why, "the cluster has aborted a transaction");
+    resp_value_free(&answers);
+    return happened;
+}
+
+/* Says that the import begins or ends. That may be repeated, and watches the mark, so that no late copy has an effect.
+ */
+static void tell(struct batch *batch, bool begins)
+{
+    for (uint64_t since_ns = 0;; remote_pause(batch->remote, &since_ns)) {
+        int64_t found = watch_mark(batch->remote);
+        if (!begins && since_ns != 0 && found == 0 && batch->number != 0)
+            return; /* only its answer was lost */
+        if (found != batch->number)
+            lose_mark();
+        if (try_tell(batch->remote, begins))
+            return;
+    }
 }
 
 void batch_begin(struct batch *batch, bool flush)
 {
-    if (flush) {
-        (void)watch_mark(batch->remote); /* waits until the cluster serves */
-        flush_all(batch->remote);
-    }
+    if (flush)
+        batch->number = watch_mark(batch->remote); /* another import may have gone on meanwhile */
+    tell(batch, true);
+    moving_leaves("the import is unfinished, so the cluster does not serve its keys; begin again with --replace, empty "
+                  "it with --abandon, or serve what it has with --accept");
+    if (flush)
+        batch_flush(batch);
     /* The first transaction has no data: a late copy of it finds no mark again when the import is over. */
-    batch->number = 0;
     batch_select(batch, 0);
     batch_commit(batch);
 }
@@ -195,7 +249,7 @@ static bool commit_whole(struct batch *batch)
     bool too_much = false;
     for (uint64_t since_ns = 0; (found = watch_mark(batch->remote)) != number;) {
         if (found != batch->number)
-            moving_fail("the key " BATCH_MARK " was changed: by another import, a flush, or eviction");
+            lose_mark();
         if (too_much)
             return false;
         if (try_commit(batch, number, &too_much))
@@ -267,8 +321,12 @@ void batch_divide(struct batch *batch)
 void batch_close(struct batch *batch)
 {
     batch_commit(batch);
-    requests_add(&batch->remote->requests, "SELECT 0");
-    requests_add(&batch->remote->requests, "DEL " BATCH_MARK);
-    struct resp_value answers = remote_ask(batch->remote);
-    resp_value_free(&answers);
+    tell(batch, false);
+    batch->number = 0;
+    moving_leaves(NULL);
+}
+
+void batch_rehearse_close(struct batch *batch)
+{
+    tell(batch, true);
 }

@@ -5,9 +5,10 @@
 #ifndef LOCKSTEP_CLI_MOVING_BATCH_H
 #define LOCKSTEP_CLI_MOVING_BATCH_H
 
+#include "service/kv/kv_import.h"
 #include "tools/common/remote.h"
 
-#define BATCH_MARK "lockstep:import" /* in database 0 */
+#define BATCH_MARK KV_IMPORT_KEY
 
 struct batch {
     struct remote *remote;
@@ -23,7 +24,7 @@ struct batch {
 
 /* Writes nothing. */
 void batch_open(struct batch *batch, struct remote *remote);
-/* Sets the mark; with `flush`, in a cluster that it has emptied. */
+/* Tells the cluster that an import is under way, and sets the mark; with `flush`, in a cluster that it has emptied. */
 void batch_begin(struct batch *batch, bool flush);
 void batch_select(struct batch *batch, int64_t db);
 /* The next command that is added may get an ERR. */
@@ -37,7 +38,11 @@ void batch_refuse_sum(const struct batch *batch, struct span key, size_t words, 
 void batch_divide(struct batch *batch);
 /* If the cluster refuses the writes as one transaction, they go one by one, as far as batch_divide has allowed. */
 void batch_commit(struct batch *batch);
-/* Commits, and takes the mark away. */
+/* Commits. Then it ends the import in the cluster and takes the mark away, both in one transaction. */
 void batch_close(struct batch *batch);
+/* Takes as long as batch_close does after its commit, and changes nothing. */
+void batch_rehearse_close(struct batch *batch);
+/* Deletes all keys, the mark too, and all functions. */
+void batch_flush(struct batch *batch);
 
 #endif

@@ -2,7 +2,8 @@
  *
  * An import has one or more *shards*: the masters of a Redis Cluster, or the paths on the command line. Each gives a
  * snapshot, or commands, or first the one and then the other. All that is in files is checked before anything is
- * written. */
+ * written. From the first write until batch_close, nothing expires in the cluster, and it refuses applications
+ * (service/kv/kv_import.h). An import that fails leaves it so. */
 #ifndef LOCKSTEP_CLI_MOVING_IMPORT_H
 #define LOCKSTEP_CLI_MOVING_IMPORT_H
 
@@ -15,7 +16,6 @@ struct import {
     struct batch batch;
     struct unsupported unsupported;
     bool replace;
-    bool keys_held, fields_held; /* some deadline of such is held (rewrite.h) */
 
     int64_t keys[KV_DATABASES], key_count, libraries; /* in the snapshots that have been checked */
     int64_t copied;
@@ -62,14 +62,6 @@ bool import_check_command(struct shard *shard, const struct request_words *words
 /* Checks a command and repeats it in the cluster. */
 void import_command(struct shard *shard, struct request_words *words);
 
-/* --- import_deadline.c --- */
-
-/* Gives keys and fields their true deadlines. */
-void import_release(struct import *import);
-/* After that: whether a command only deletes keys or fields that the cluster lacks, or whose deadlines are over at
- * `now_ms`. */
-bool import_deletes_expired(const struct shard *shard, const struct request_words *words, int64_t now_ms);
-
 /* --- import_files.c --- */
 
 void import_files(struct import *import, char *const *paths, uint32_t count);
@@ -84,9 +76,10 @@ bool import_is_switch_asked(void);
 /* Copies a running Redis, or the whole Redis Cluster that it belongs to, and repeats its writes up to the switch. */
 void import_follow(struct import *import, const struct source *named);
 
-/* --- import.c --- */
+/* --- import_give_up.c --- */
 
-/* Releases the deadlines and ends the last transaction. */
-void import_finish(struct import *import);
+/* These end an import that has failed: by emptying the cluster, or by serving what it has. */
+void import_abandon(struct remote *remote);
+void import_accept(struct remote *remote);
 
 #endif

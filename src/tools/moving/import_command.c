@@ -2,6 +2,7 @@
  */
 #include <time.h>
 
+#include "base/number.h"
 #include "tools/moving/import.h"
 #include "tools/moving/rewrite.h"
 #include "service/commands.h"
@@ -263,14 +264,11 @@ static void repeat_write(struct shard *shard, struct request_words *words)
 {
     struct import *import = shard->import;
     struct batch *batch = &import->batch;
-    struct rewriting rewriting;
-    rewrite_command(words, &rewriting);
-    import->keys_held |= rewriting.key_held;
-    import->fields_held |= rewriting.fields_held;
+    bool changes = rewrite_command(words);
     if (import->unsupported.count > 0)
         clear_destination(shard, words);
     batch_select(batch, concerns_no_database(words) ? 0 : shard->db);
-    if (rewriting.dropped || (!shard->alone && repeat_library(&batch->writes, words)))
+    if (!changes || (!shard->alone && repeat_library(&batch->writes, words)))
         return;
     if (may_fail(shard, words))
         batch_allow_error(batch);

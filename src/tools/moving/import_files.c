@@ -105,5 +105,5 @@ void import_files(struct import *import, char *const *paths, uint32_t count)
     batch_commit(&import->batch);
     if (writes > 0)
         moving_say("repeated: writes %" PRId64, writes);
-    import_finish(import);
+    batch_close(&import->batch);
 }

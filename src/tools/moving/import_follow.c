@@ -3,6 +3,7 @@
  *
  * The masters of a Redis Cluster are followed side by side. Their writes have no common order, and need none as long as
  * each slot stays with its master. So the import stops if one moves. */
+#include <math.h>
 #include <poll.h>
 #include <signal.h>
 #include <termios.h>
@@ -12,7 +13,7 @@
 #include "tools/moving/import.h"
 #include "host/real/clock.h"
 
-enum { IDLE_MS = 5, CLOCK_AHEAD_MS_MAX = 2000 };
+enum { IDLE_MS = 5, CLOCK_AHEAD_MS_MAX = 2000, RATE_BYTES_MIN = 128 << 10 };
 
 struct following {
     struct shard shard;
@@ -61,6 +62,52 @@ bool import_is_switch_asked(void)
     return switch_asked;
 }
 
+/* --- forecasting the switch --- */
+
+/* The switch repeats the writes that are left, and then takes a few steps whose time does not depend on the data. */
+struct forecast {
+    int64_t steps_ns;
+    int64_t bytes, bytes_ns; /* so many have lately taken so long to be written */
+};
+
+/* Takes those steps, without their effects. */
+static int64_t rehearse_switch(struct import *import, struct followings all)
+{
+    int64_t began_ns = clock_monotone_ns();
+    char why[SOURCE_WHY_SIZE];
+    for (int turn = 0; turn < 2; turn++) {
+        for (const struct following *each = all.first; each < all.end; each++)
+            (void)source_state(each->source, &(struct source_state){0}, why);
+        (void)remote_count_all(import->batch.remote);
+    }
+    batch_rehearse_close(&import->batch);
+    return clock_monotone_ns() - began_ns + SOURCE_PULSE_MS * NS_PER_MS;
+}
+
+/* Small amounts say more about the latency than about the rate. */
+static void note_rate(struct forecast *forecast, int64_t bytes, int64_t took_ns)
+{
+    if (bytes < RATE_BYTES_MIN)
+        return;
+    forecast->bytes = forecast->bytes / 2 + bytes;
+    forecast->bytes_ns = forecast->bytes_ns / 2 + took_ns;
+}
+
+static int64_t bytes_behind(struct followings all)
+{
+    int64_t behind = 0;
+    for (const struct following *each = all.first; each < all.end; each++)
+        behind += each->source->received - each->offset;
+    return behind;
+}
+
+/* In seconds, rounded up to a tenth. */
+static double switch_seconds(const struct forecast *forecast, int64_t behind)
+{
+    double ns_a_byte = forecast->bytes > 0 ? (double)forecast->bytes_ns / (double)forecast->bytes : 0;
+    return ceil(10 * ((double)forecast->steps_ns + (double)behind * ns_a_byte) / (double)NS_PER_S) / 10;
+}
+
 /* --- copying --- */
 
 static void refuse_moved_slots(const struct following *following)
@@ -71,7 +118,7 @@ static void refuse_moved_slots(const struct following *following)
                     source_address(following->source));
 }
 
-static void copy_snapshots(struct import *import, struct followings all)
+static void copy_snapshots(struct import *import, struct followings all, struct forecast *forecast)
 {
     for (struct following *each = all.first; each < all.end; each++)
         source_open(each->source);
@@ -83,7 +130,9 @@ static void copy_snapshots(struct import *import, struct followings all)
     }
     import_begin_writing(import);
     for (struct following *each = all.first; each < all.end; each++) {
+        int64_t began_ns = clock_monotone_ns();
         import_copy_snapshot(&each->shard, &each->snapshot);
+        note_rate(forecast, each->source->snapshot_size, clock_monotone_ns() - began_ns);
         moving_unmap(each->snapshot.bytes);
         each->shard.db = each->snapshot.stream_db;
         each->offset = each->source->first_offset;
@@ -167,28 +216,33 @@ static int64_t writes_of(struct followings all)
 }
 
 /* Returns NULL when all sources have been followed up to the switch, or a source that is lost before. */
-static const struct source *follow(struct import *import, struct followings all)
+static const struct source *follow(struct import *import, struct followings all, struct forecast *forecast)
 {
     bool switching = false;
     for (int64_t said = 0;;) {
         bool any = false, done = true;
         const struct source *lost = NULL;
-        int64_t behind = 0;
+        int64_t began_ns = clock_monotone_ns(), bytes = 0;
         for (struct following *each = all.first; each < all.end; each++) {
+            int64_t offset = each->offset;
             bool was_lost = each->source->lost, more = repeat_some(each);
             any |= more;
             done &= each->offset >= each->until;
             lost = was_lost && !more && each->offset < each->until ? each->source : lost;
-            behind += each->source->received - each->offset;
+            bytes += each->offset - offset;
         }
         batch_commit(&import->batch);
+        note_rate(forecast, bytes, clock_monotone_ns() - began_ns);
         for (struct following *each = all.first; each < all.end; each++)
             each->source->applied = each->offset;
         if (done || lost != NULL)
             return lost;
         switching = switching || (import_is_switch_asked() && fix_switch(all));
-        if (writes_of(all) > said && moving_progress_due())
-            moving_say("following: %" PRId64 " writes, %" PRId64 " bytes behind", said = writes_of(all), behind);
+        if (writes_of(all) > said && moving_progress_due()) {
+            int64_t behind = bytes_behind(all);
+            moving_say("following: %" PRId64 " writes, %" PRId64 " bytes behind; a switch should take about %.1f s",
+                       said = writes_of(all), behind, switch_seconds(forecast, behind));
+        }
         if (!any)
             poll(NULL, 0, IDLE_MS);
     }
@@ -207,6 +261,41 @@ static void compare_with_sources(struct import *import, struct followings all)
     moving_say("switching: writes followed %" PRId64 "%s", writes_of(all), exact ? "; the counts agree" : "");
 }
 
+/* An answer of PEXPIRETIME, or of HPEXPIRETIME for one field. */
+static bool has_expired(const struct resp_value *answer, int64_t now_ms)
+{
+    enum { GONE = -2 };
+    const struct resp_value *deadline = answer->count > 0 ? &answer->items[0] : answer;
+    return deadline->type == ':' &&
+           (deadline->integer == GONE || (deadline->integer >= 0 && deadline->integer <= now_ms));
+}
+
+/* Does a command only delete keys or fields that the cluster lacks, or whose deadlines are over at `now_ms`? */
+static bool deletes_expired(const struct shard *shard, const struct request_words *words, int64_t now_ms)
+{
+    struct remote *remote = shard->import->batch.remote;
+    struct resp_value answers;
+    bool of_fields = request_says(words, 0, "HDEL");
+    if (shard->db >= KV_DATABASES || !(of_fields || request_says(words, 0, "DEL") || request_says(words, 0, "UNLINK")))
+        return false;
+    for (uint64_t since_ns = 0;; remote_pause(remote, &since_ns)) {
+        requests_add(&remote->requests, "SELECT %d", shard->db);
+        for (size_t i = 1 + of_fields; i < words->count; i++) {
+            if (of_fields)
+                requests_add(&remote->requests, "HPEXPIRETIME %b FIELDS 1 %b", words->at[1], words->at[i]);
+            else
+                requests_add(&remote->requests, "PEXPIRETIME %b", words->at[i]);
+        }
+        if (remote_try(remote, &answers)) /* WRONGTYPE is an answer too: a client has replaced the key */
+            break;
+    }
+    bool expired = !resp_value_is_error(answer_at(&answers, 0));
+    for (size_t i = 1; i < answers.count; i++)
+        expired = expired && has_expired(&answers.items[i], now_ms);
+    resp_value_free(&answers);
+    return expired;
+}
+
 /* A replica cannot tell its master's expiries from a client's DEL. But nothing is lost by leaving out the deletion of
  * what has expired in the cluster too. A replica's clock that is far ahead would make living keys seem expired. */
 static bool is_late_at_replica(struct following *following, int64_t replica_ms)
@@ -215,7 +304,7 @@ static bool is_late_at_replica(struct following *following, int64_t replica_ms)
     int64_t latest_ms = clock_wall_ns() / NS_PER_MS + CLOCK_AHEAD_MS_MAX;
     int64_t now_ms = replica_ms < latest_ms ? replica_ms : latest_ms;
     import_note_select(shard, &following->words);
-    return import_is_write(&following->words) && !import_deletes_expired(shard, &following->words, now_ms);
+    return import_is_write(&following->words) && !deletes_expired(shard, &following->words, now_ms);
 }
 
 /* How many writes of clients the source has taken since the switch; -1 when it does not say. */
@@ -241,7 +330,7 @@ static int64_t late_writes(struct following *following)
     return late > 0 ? late : 0;
 }
 
-static void leave_sources(struct followings all)
+static void leave_sources(struct import *import, struct followings all)
 {
     int64_t late = 0;
     for (struct following *each = all.first; each < all.end; each++) {
@@ -252,13 +341,15 @@ static void leave_sources(struct followings all)
         late += count > 0 ? count : 0;
         each->source->closing = true;
     }
-    for (struct following *each = all.first; each < all.end; each++)
-        source_close(each->source);
-    if (late > 0)
+    if (late > 0) {
+        batch_begin(&import->batch, false);
         moving_fail(
             "the cluster holds the source's state at the switch, but the source has taken writes since: %" PRId64
-            ". Stop its writers, and begin again with --replace",
+            ". Stop its writers before the next switch",
             late);
+    }
+    for (struct following *each = all.first; each < all.end; each++)
+        source_close(each->source);
 }
 
 void import_follow(struct import *import, const struct source *named)
@@ -276,16 +367,17 @@ void import_follow(struct import *import, const struct source *named)
             source_find_unsupported(&sources[i], &import->unsupported);
     }
     unsupported_refuse(&import->unsupported);
-    copy_snapshots(import, all);
+    struct forecast forecast = {0};
+    copy_snapshots(import, all, &forecast);
+    forecast.steps_ns = rehearse_switch(import, all);
     import_ignore_early_enter();
+    moving_say("a switch should take about %.1f s", switch_seconds(&forecast, bytes_behind(all)));
     moving_say("following. To switch: stop the source's writers, then press Enter or `kill -USR1 %d`", (int)getpid());
-    const struct source *lost = follow(import, all);
-    if (lost != NULL) {
-        import_finish(import);
-        moving_leaves("the cluster holds an earlier state of the source; use that, or begin again with --replace");
-        moving_fail("the source is lost: %s: %s", source_address(lost), lost->why);
-    }
+    const struct source *lost = follow(import, all, &forecast);
+    if (lost != NULL)
+        moving_fail("the source is lost: %s: %s. The cluster has all writes that were received", source_address(lost),
+                    lost->why);
     compare_with_sources(import, all);
-    import_finish(import);
-    leave_sources(all);
+    batch_close(&import->batch);
+    leave_sources(import, all);
 }

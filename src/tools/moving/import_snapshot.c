@@ -26,7 +26,6 @@ void import_check_snapshot(struct shard *shard, struct rdb_file *file)
 void import_begin_writing(struct import *import)
 {
     unsupported_refuse(&import->unsupported);
-    moving_leaves("the cluster may hold a part of the data, with wrong deadlines; begin again with --replace");
     batch_begin(&import->batch, import->replace);
 }
 
@@ -61,9 +60,11 @@ void import_copy_snapshot(struct shard *shard, struct rdb_file *file)
 
 void import_compare_counts(struct import *import, const int64_t keys[KV_DATABASES], bool exact)
 {
+    int64_t counts[KV_DATABASES];
     batch_commit(&import->batch);
+    remote_count_each(import->batch.remote, counts);
     for (int64_t db = 0; db < KV_DATABASES; db++) {
-        int64_t count = remote_count(import->batch.remote, db) - (db == 0); /* the mark */
+        int64_t count = counts[db] - (db == 0); /* the mark */
         if (count > keys[db] || (exact && count < keys[db]))
             moving_fail("database %" PRId64 " has %" PRId64 " keys in the cluster and %" PRId64
                         " in the source; does the cluster evict, does another client write to it, or is a key in "

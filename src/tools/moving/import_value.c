@@ -3,7 +3,6 @@
 #include <stdio.h>
 
 #include "tools/moving/import.h"
-#include "tools/moving/rewrite.h"
 #include "contract/command.h"
 #include "service/kv/dump/rdb_stream.h"
 
@@ -54,15 +53,19 @@ static void put_scored(struct requests *writes, const struct rdb_part *part)
     requests_put(writes, "%b %b", span_string(score), part->name);
 }
 
-static void put_field(struct import *import, struct span key, const struct rdb_part *part)
+/* During an import the cluster keeps every deadline after the epoch, however long ago it was. */
+static int64_t kept_ms(int64_t deadline_ms)
 {
-    struct requests *writes = &import->batch.writes;
+    return deadline_ms > 0 ? deadline_ms : 1;
+}
+
+static void put_field(struct requests *writes, struct span key, const struct rdb_part *part)
+{
     requests_put(writes, "%b %b", part->name, part->value);
     if (part->deadline_ms == KV_NEVER)
         return;
     requests_end(writes);
-    requests_add(writes, "HPEXPIREAT %b %d FIELDS 1 %b", key, rewrite_held_ms(part->deadline_ms), part->name);
-    import->fields_held = true;
+    requests_add(writes, "HPEXPIREAT %b %d FIELDS 1 %b", key, kept_ms(part->deadline_ms), part->name);
 }
 
 static void add_entry(struct requests *writes, struct span key, const struct rdb_part *part)
@@ -95,7 +98,7 @@ static bool put_part(void *context, const struct rdb_part *part)
         put_scored(writes, part);
         break;
     case PART_FIELD:
-        put_field(pieces->import, key, part);
+        put_field(writes, key, part);
         break;
     case PART_ENTRY:
         add_entry(writes, key, part);
@@ -172,8 +175,7 @@ bool import_check_record(struct import *import, const struct rdb_record *record)
 
 void import_value(struct import *import, const struct rdb_record *record)
 {
-    int64_t deadline_ms = record->deadline_ms == KV_NEVER ? 0 : rewrite_held_ms(record->deadline_ms);
-    import->keys_held |= deadline_ms != 0;
+    int64_t deadline_ms = record->deadline_ms == KV_NEVER ? 0 : kept_ms(record->deadline_ms);
     batch_select(&import->batch, record->db);
     if (goes_in_pieces(import, record))
         add_pieces(import, record, deadline_ms);

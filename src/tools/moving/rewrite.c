@@ -1,19 +1,7 @@
 /* Turns the commands that Redis propagates into those of a client (rewrite.h). */
 #include "tools/moving/rewrite.h"
 
-#include <stdckdint.h>
-
-static const int64_t HELD_MS_MAX = INT64_MAX / 2; /* what is later stays as it is */
-
-int64_t rewrite_held_ms(int64_t ms)
-{
-    return ms > HELD_MS_MAX - REWRITE_HOLD_MS ? ms : REWRITE_HOLD_MS + (ms > 0 ? ms : 0);
-}
-
-bool rewrite_is_held(int64_t ms)
-{
-    return ms >= REWRITE_HOLD_MS && ms <= HELD_MS_MAX;
-}
+#include "base/number.h"
 
 /* --- words --- */
 
@@ -46,7 +34,7 @@ static size_t end_of_list(const struct request_words *words, size_t place, size_
 
 /* Redis makes an approximate trim exact, and leaves its LIMIT, which no client may say then. It also fills in the id of
  * an idempotent producer's entry, unless the entry was a duplicate. */
-static void rewrite_stream_options(struct request_words *words, struct rewriting *out)
+static bool rewrite_stream_options(struct request_words *words)
 {
     bool idempotent = false;
     size_t at = 2;
@@ -66,9 +54,10 @@ static void rewrite_stream_options(struct request_words *words, struct rewriting
         }
     }
     if (!idempotent || at >= words->count)
-        return;
-    out->dropped = request_says(words, at, "*");
+        return true;
+    bool is_duplicate = request_says(words, at, "*");
     insert_word(words, at, span_string("REPLICATED"));
+    return !is_duplicate;
 }
 
 /* Redis 8 takes options after the fields too, and propagates them where they stood. */
@@ -86,55 +75,11 @@ static void move_options_before_fields(struct request_words *words, size_t item_
     }
 }
 
-/* --- deadlines --- */
-
-/* What Redis sends to replicas; before version 7 that is also what its clients said. */
-static const struct timed {
-    const char *name;
-    size_t place;    /* of the time, or of the first option */
-    int64_t unit_ms; /* 0: an option says it */
-    bool of_fields;
-} TIMED[] = {
-    {"SET", 3, 0, false},       {"PEXPIREAT", 2, 1, false}, {"EXPIREAT", 2, 1000, false}, {"PEXPIRE", 2, 1, false},
-    {"EXPIRE", 2, 1000, false}, {"PSETEX", 2, 1, false},    {"SETEX", 2, 1000, false},    {"MSETEX", 0, 0, false},
-    {"HPEXPIREAT", 2, 1, true}, {"HSETEX", 2, 0, true},
-};
-
-/* Moves on to the time among the options; its unit stays 0 if there is none. */
-static void find_option(const struct request_words *words, struct timed *timed)
+bool rewrite_command(struct request_words *words)
 {
-    if (request_says(words, 0, "MSETEX"))
-        timed->place = end_of_list(words, 1, 2);
-    while (timed->unit_ms == 0 && timed->place < words->count && !request_says(words, timed->place, "FIELDS")) {
-        size_t at = timed->place++;
-        if (request_says(words, at, "PXAT") || request_says(words, at, "PX"))
-            timed->unit_ms = 1;
-        else if (request_says(words, at, "EXAT") || request_says(words, at, "EX"))
-            timed->unit_ms = 1000;
-        else if (request_says(words, at, "IFEQ") || request_says(words, at, "IFNE"))
-            timed->place++;
-    }
-}
-
-static void hold(struct request_words *words, struct timed timed, struct rewriting *out)
-{
-    int64_t time, ms;
-    find_option(words, &timed);
-    if (timed.unit_ms == 0 || timed.place >= words->count || !number_parse_i64(words->at[timed.place], &time) ||
-        ckd_mul(&ms, time, timed.unit_ms))
-        return;
-    words->at[timed.place] = span_of(out->digits, number_print_i64(out->digits, rewrite_held_ms(ms) / timed.unit_ms));
-    *(timed.of_fields ? &out->fields_held : &out->key_held) = true;
-}
-
-void rewrite_command(struct request_words *words, struct rewriting *out)
-{
-    *out = (struct rewriting){0};
     if (request_says(words, 0, "XADD") || request_says(words, 0, "XTRIM"))
-        rewrite_stream_options(words, out);
-    else if (request_says(words, 0, "HSETEX") || request_says(words, 0, "HPEXPIREAT"))
+        return rewrite_stream_options(words);
+    if (request_says(words, 0, "HSETEX") || request_says(words, 0, "HPEXPIREAT"))
         move_options_before_fields(words, request_says(words, 0, "HSETEX") ? 2 : 1);
-    for (size_t i = 0; i < sizeof TIMED / sizeof TIMED[0]; i++)
-        if (request_says(words, 0, TIMED[i].name))
-            hold(words, TIMED[i], out);
+    return true;
 }

@@ -15,7 +15,6 @@
 
 enum {
     SILENCE_MS = 60000, /* Redis' repl-timeout; it sends something every ten seconds */
-    PULSE_MS = 100,
     AWAIT_MS = 5,
     CHUNK_SIZE = 256 << 10,
     MARK_SIZE = 40,
@@ -109,11 +108,11 @@ static void receive_writes(struct source *source)
     uint8_t bytes[CHUNK_SIZE];
     uint64_t told_ns = 0, heard_ns = uv_hrtime();
     while (!source->closing && uv_hrtime() - heard_ns < SILENCE_MS * NS_PER_MS) {
-        if (uv_hrtime() - told_ns >= PULSE_MS * NS_PER_MS) {
+        if (uv_hrtime() - told_ns >= SOURCE_PULSE_MS * NS_PER_MS) {
             (void)send_offset(source, "REPLCONF", "ACK", source->applied);
             told_ns = uv_hrtime();
         }
-        ssize_t count = receive(source, bytes, sizeof bytes, PULSE_MS);
+        ssize_t count = receive(source, bytes, sizeof bytes, SOURCE_PULSE_MS);
         if (count < 0)
             return;
         moving_spool_write(source->spool, span_of(bytes, (size_t)count));
@@ -139,7 +138,7 @@ static bool resume(struct source *source)
 {
     char answer[LINE_SIZE];
     for (uint64_t since_ns = uv_hrtime(); !source->closing && uv_hrtime() - since_ns < (uint64_t)source->patience_ns;
-         uv_sleep(PULSE_MS)) {
+         uv_sleep(SOURCE_PULSE_MS)) {
         if ((source->sharded && !find_master(source)) ||
             !ask_psync(source, source->history, source->received + 1, answer))
             continue;

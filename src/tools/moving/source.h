@@ -14,6 +14,7 @@
 #include "service/kv/kv.h"
 
 enum { SOURCE_WHY_SIZE = 1024, SOURCE_ADDRESS_SIZE = 256, SOURCE_ADDRESSES_MAX = 8 };
+enum { SOURCE_PULSE_MS = 100 }; /* between acknowledgements; source_close may take as long */
 #define SOURCE_SLOTS_MOVE "Slots must not move during an import: let the resharding end, and begin again"
 
 struct source {

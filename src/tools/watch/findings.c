@@ -192,6 +192,7 @@ static void look_at_rest(const struct exam *exam)
     findings_of_exposure(exam);
     findings_of_groups(exam);
     findings_of_members(exam);
+    findings_of_import(exam);
     findings_of_memory(exam);
     findings_of_network(exam);
     findings_of_routes(exam);

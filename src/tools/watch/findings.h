@@ -23,6 +23,7 @@
     X(WRONG_KEYS, "wrong-keys", "critical")                                                                            \
     X(NO_READ, "no-read", "critical")                                                                                  \
     X(PAUSED, "paused", "critical")                                                                                    \
+    X(UNFINISHED_IMPORT, "unfinished-import", "critical")                                                              \
     X(MEMORY_FULL, "memory-full", "critical")                                                                          \
     X(DISK_BUDGET_FULL, "disk-budget-full", "critical")                                                                \
     X(WRONG_ANSWERS, "wrong-answers", "critical")                                                                      \
@@ -88,6 +89,8 @@ struct link_fault link_fault(const json_t *node, const json_t *peer);
 bool node_hears(const json_t *node, uint32_t id);
 bool disk_is_full(const json_t *node);
 bool disk_is_stalled(const json_t *node);
+/* A sentence about an import that has not finished; NULL: there is none. `groups` is groups_of(nodes). */
+const char *unfinished_import(const json_t *nodes, const json_t *groups);
 
 /* ---- between the files of findings ---- */
 
@@ -119,6 +122,7 @@ bool cluster_is_unformed(const json_t *nodes);
 void findings_of_disks(const struct exam *exam);
 void findings_of_exposure(const struct exam *exam);
 void findings_of_groups(const struct exam *exam);
+void findings_of_import(const struct exam *exam);
 void findings_of_members(const struct exam *exam);
 void findings_of_memory(const struct exam *exam);
 void findings_of_network(const struct exam *exam);

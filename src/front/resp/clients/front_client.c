@@ -1,5 +1,6 @@
 /* CLIENT and its subcommands. The line of CLIENT LIST has the fields of Valkey 8. */
 #include "base/time.h"
+#include "contract/tool_name.h"
 #include "front/resp/clients/clients_state.h"
 #include "front/resp/cluster/cluster.h"
 #include "front/resp/clients/front_client_filter.h"
@@ -29,9 +30,17 @@ bool front_client_set_text(struct connection *connection, char **field, struct s
     return true;
 }
 
+bool front_client_set_name(struct connection *connection, struct span name)
+{
+    if (!front_client_set_text(connection, &connection->name, name))
+        return false;
+    connection->no_touch |= span_equal(name, span_string(TOOL_CONNECTION_NAME));
+    return true;
+}
+
 void front_client_setname(struct front_call *call, struct buffer *reply)
 {
-    if (front_client_set_text(call->connection, &call->connection->name, call_argument(call, 2)))
+    if (front_client_set_name(call->connection, call_argument(call, 2)))
         (void)reply_simple(reply, "OK");
     else
         (void)reply_error(reply, "ERR Client names cannot contain spaces, newlines or special characters.");

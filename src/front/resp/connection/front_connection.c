@@ -96,8 +96,7 @@ void front_hello(struct front_call *call, struct buffer *reply)
             reply);
         return;
     }
-    if (name_place != 0 &&
-        !front_client_set_text(call->connection, &call->connection->name, call_argument(call, name_place))) {
+    if (name_place != 0 && !front_client_set_name(call->connection, call_argument(call, name_place))) {
         (void)reply_error(reply, "ERR Client names cannot contain spaces, newlines or special characters.");
         return;
     }

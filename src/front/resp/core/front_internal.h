@@ -625,6 +625,8 @@ front_plain front_client_no_touch, front_client_capa;
 void front_client_describe(const struct connection *connection, struct buffer *out);
 /* A name that CLIENT LIST can print. False: it has characters that would break the line. */
 bool front_client_set_text(struct connection *connection, char **field, struct span text);
+/* The same for its name, which may be that of a tool (contract/tool_name.h). */
+bool front_client_set_name(struct connection *connection, struct span name);
 
 /* front_info.c, front_status.c, front_command.c, front_config.c */
 front_plain front_info, front_role, front_time, front_lockstep_status, front_lockstep_journal, front_lockstep_help;

@@ -172,7 +172,7 @@ static bool changes_atomically(const struct front_call *call)
 {
     uint16_t op = call->spec->op;
     bool of_copies = op == OP_FUNCTION_LOAD || op == OP_FUNCTION_RESTORE || op == OP_FUNCTION_DELETE ||
-                     op == OP_FUNCTION_FLUSH || op == OP_CONFIG_SET;
+                     op == OP_FUNCTION_FLUSH || op == OP_CONFIG_SET || op == OP_IMPORT_BEGIN || op == OP_IMPORT_END;
     if (of_copies && (call->connection->coordinator != NULL || group_elsewhere(call->connection) != NULL))
         return false;
     return (of_copies || tx_is_over_database(op)) && suits_transaction(call);

@@ -1,6 +1,6 @@
 /* What a node tells its groups unasked, once after it has started or they were made: to those beside `default`, the
- * settings, functions and scripts of that one, which a group takes only the first time (OP_INHERIT). This is handed in
- * before anything of this node's clients that could depend on it.
+ * settings, functions and scripts of that one, and an import that is under way. A group takes those only the first time
+ * (OP_INHERIT). This is handed in before anything of this node's clients that could depend on it.
  *
  * And before a handover: that the leases of its clients are not to end with it, however long it stays away. */
 #include "base/time.h"
@@ -11,6 +11,7 @@
 #include "node/node_members.h"
 #include "node/node_shards.h"
 #include "node/node_topics.h"
+#include "service/kv/kv_import.h"
 #include "service/kv/script/script_rows.h"
 #include "service/kv/store/kv_row.h"
 
@@ -52,6 +53,8 @@ static bool inheritance_encode(struct front *front, struct buffer *out)
     struct span restore[] = {span_string("restore"), resp_content(buffer_span(functions)), span_string("replace")};
     bool whole = bequeath(front, out, OP_FUNCTION_RESTORE, restore, 3);
     const struct kv *first = node_topics(front->node);
+    if (whole && first != NULL && kv_import_state(first) == IMPORT_UNDER_WAY)
+        whole = bequeath(front, out, OP_IMPORT_BEGIN, NULL, 0);
     const struct items scripts = first != NULL ? kv_row_items(first, SCRIPT_LOADED) : (struct items){0};
     struct items_cursor cursor = items_from(&scripts, 0);
     for (struct item script; whole && items_next(&cursor, &script);)

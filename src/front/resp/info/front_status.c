@@ -157,6 +157,20 @@ static void shares_json(const struct front *front, uint32_t group, struct buffer
         service_json(&shares, out);
 }
 
+/* What keeps the group's keys from its clients. */
+static void keys_json(const struct front *front, uint32_t group, const struct group_spec *spec, struct buffer *out)
+{
+    struct service_figures figures = {0};
+    if (!node_service_figures(front->node, group, &figures))
+        return;
+    if (group != 0 && !spec->is_shard && figures.hidden_by != 0)
+        figure_put(out, .hidden_by, figures.hidden_by);
+    if (figures.import == IMPORT_UNDER_WAY)
+        figure_put(out, .importing, true);
+    if (figures.import == IMPORT_LEFT_BY_1_0)
+        figure_put(out, .import_left, true);
+}
+
 static void group_json(const struct front *front, uint32_t group, const struct node_group_status *status,
                        struct buffer *out)
 {
@@ -189,10 +203,7 @@ static void group_json(const struct front *front, uint32_t group, const struct n
     figure_put(out, .checkpoint_index, status->checkpoint_index);
     figure_put(out, .items, status->items);
     figure_put(out, .bytes, status->bytes_used);
-    struct service_figures figures;
-    if (group != 0 && !status->spec->is_shard && node_service_figures(front->node, group, &figures) &&
-        figures.hidden_by != 0)
-        figure_put(out, .hidden_by, figures.hidden_by);
+    keys_json(front, group, status->spec, out);
     shares_json(front, group, out);
     figure_put(out, .pending_updates, status->pending_updates);
     figure_put(out, .pending_reads, status->pending_reads);

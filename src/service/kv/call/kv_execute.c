@@ -1,6 +1,7 @@
 /* What happens around the function of every command, also of one inside another. The table of those functions lies
  * above all commands, in kv.c, and the state leads to it. */
 #include "service/kv/call/kv_answer.h"
+#include "service/kv/kv_import.h"
 #include "service/kv/limits/kv_meter.h"
 
 /* False after an answered error. */
@@ -40,7 +41,8 @@ void kv_execute(struct kv_call *call, const struct command *command)
     call->resp3 = (flags & KV_FLAG_RESP3) != 0;
     call->reply_begin = kv_answer_position(call);
     kv_function function = call->kv->function_of(call);
-    if (function == NULL || (call->kv->overlay != NULL && !call->kv->overlay->admits(call)))
+    if (function == NULL || (kv_is_importing(call->kv) && kv_import_refuses(call)) ||
+        (call->kv->overlay != NULL && !call->kv->overlay->admits(call)))
         return;
     count_command(call);
     if (call->spec->parent != 0) {

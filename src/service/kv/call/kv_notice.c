@@ -103,7 +103,7 @@ static bool is_overdue(struct kv *kv, const struct spot *spot)
     struct item_usage usage = kv->pool.usage;
     int64_t first_ms = kv_value_first_deadline_ms(&row, (enum kv_type)entry->type, (enum kv_encoding)entry->encoding);
     kv->pool.usage = usage;
-    return first_ms <= kv->now_ms;
+    return first_ms <= kv_expired_until_ms(kv);
 }
 
 void kv_notice_found(struct kv *kv, struct spot spot)

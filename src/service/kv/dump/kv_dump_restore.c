@@ -89,7 +89,7 @@ static bool afford(void *context, uint64_t bytes)
 
 static bool is_over(const struct restoring *restoring, int64_t deadline_ms)
 {
-    return deadline_ms <= restoring->call->kv->now_ms;
+    return deadline_ms <= kv_expired_until_ms(restoring->call->kv);
 }
 
 /* A string is its only part, and is stored at once. */

@@ -54,7 +54,7 @@ static uint64_t worth_of(struct kv_call *call, const struct entry *entry)
     const struct kv *kv = call->kv;
     if (transfer_freezes(kv, entry_key(entry)))
         return UINT64_MAX;
-    if (entry_deadline_ms(entry) <= kv->now_ms || kv_shard_hides(&kv->shard, entry_key(entry)))
+    if (entry_deadline_ms(entry) <= kv_expired_until_ms(kv) || kv_shard_hides(&kv->shard, entry_key(entry)))
         return 0;
     if (goes_last(kv, entry))
         return UINT64_MAX;

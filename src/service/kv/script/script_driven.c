@@ -64,7 +64,8 @@ bool driven_script_question(const struct command *command, struct buffer *out)
 {
     struct span rest = command->arguments, name = {0};
     (void)argument_next(&rest, &name);
-    size_t at = command_begin(out, command->op, command->flags & (KV_FLAG_DATABASE | KV_FLAG_FULL), 2);
+    uint16_t flags = command->flags & (KV_FLAG_DATABASE | KV_FLAG_FULL | KV_FLAG_NO_TOUCH);
+    size_t at = command_begin(out, command->op, flags, 2);
     if (at == SIZE_MAX || !command_argument(out, name) || !command_argument(out, span_string("0")))
         return false;
     command_end(out, at);

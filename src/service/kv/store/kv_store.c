@@ -21,7 +21,7 @@ struct spot kv_store_find(const struct kv *kv, uint32_t db, struct span key)
     const struct table *table = kv->databases[db]->table;
     struct spot spot = {.key = key, .hash = kv_table_hash(table, key), .db = db};
     spot.block = kv_table_find(table, spot.hash, key);
-    spot.entry = spot.block != NULL && entry_deadline_ms(spot.block) > kv->now_ms ? spot.block : NULL;
+    spot.entry = spot.block != NULL && entry_deadline_ms(spot.block) > kv_expired_until_ms(kv) ? spot.block : NULL;
     return spot;
 }
 
@@ -444,7 +444,7 @@ static void become_string(struct kv *kv, struct spot *spot, struct entry *entry,
     if (spot->entry == NULL)
         report(kv, spot, STORE_CREATED);
     spot->block = entry;
-    spot->entry = deadline_ms > kv->now_ms ? entry : NULL;
+    spot->entry = deadline_ms > kv_expired_until_ms(kv) ? entry : NULL;
     report(kv, spot, STORE_CHANGED);
 }
 

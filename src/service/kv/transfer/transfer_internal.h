@@ -21,6 +21,7 @@
 #ifndef LOCKSTEP_SERVICE_KV_TRANSFER_TRANSFER_INTERNAL_H
 #define LOCKSTEP_SERVICE_KV_TRANSFER_TRANSFER_INTERNAL_H
 
+#include "service/kv/kv_import.h"
 #include "service/kv/record/kv_record_head.h"
 #include "service/kv/store/kv_row.h"
 #include "service/kv/script/script_rows.h"
@@ -34,7 +35,8 @@
 
 /* The own rows that a new shard gets as they are, and those that any receiver adds to its own. */
 #define TRANSFER_FOUNDING_ROWS                                                                                         \
-    "settings", "settings-record", SCRIPT_LIBRARIES, SCRIPT_FUNCTIONS, SCRIPT_LIBRARY_FUNCTIONS, TRANSFER_CLAIMS
+    "settings", "settings-record", KV_IMPORT_ROW, SCRIPT_LIBRARIES, SCRIPT_FUNCTIONS, SCRIPT_LIBRARY_FUNCTIONS,        \
+        TRANSFER_CLAIMS
 #define TRANSFER_SCRIPT_ROWS SCRIPT_LOADED, SCRIPT_EVALUATED
 
 #define TRANSFER_ERROR_OUTDATED "ERR the step belongs to another transfer or attempt"

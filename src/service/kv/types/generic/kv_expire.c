@@ -82,7 +82,7 @@ static void expire(struct kv_call *call, bool relative, int64_t unit_ms)
         kv_call_count(call, 0);
         return;
     }
-    bool over = deadline_ms <= call->kv->now_ms;
+    bool over = deadline_ms <= kv_expired_until_ms(call->kv);
     if (over ? kv_call_delete(call, &spot) : set_deadline(call, &spot, deadline_ms, "expire"))
         kv_call_count(call, 1);
 }

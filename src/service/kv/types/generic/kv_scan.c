@@ -45,7 +45,7 @@ static struct entry *walk_next(struct key_walk *walk)
 
 static bool exists(const struct kv_call *call, const struct entry *entry)
 {
-    return entry_deadline_ms(entry) > call->kv->now_ms && kv_shard_shows(call, entry_key(entry));
+    return entry_deadline_ms(entry) > kv_expired_until_ms(call->kv) && kv_shard_shows(call, entry_key(entry));
 }
 
 static bool matches(struct kv *kv, struct span pattern, struct span name)

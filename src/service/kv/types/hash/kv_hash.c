@@ -21,7 +21,8 @@ static uint64_t deadlines_before(const struct kv_value *hash, int64_t time_ms)
 
 uint64_t kv_hash_count(const struct kv_value *hash)
 {
-    return items_count(&hash->items) - deadlines_before(hash, KV_NEVER) - deadlines_before(hash, hash->kv->now_ms + 1);
+    return items_count(&hash->items) - deadlines_before(hash, KV_NEVER) -
+           deadlines_before(hash, kv_expired_until_ms(hash->kv) + 1);
 }
 
 bool kv_hash_field(const struct kv_value *hash, struct item item, struct kv_field *out)
@@ -34,7 +35,7 @@ bool kv_hash_field(const struct kv_value *hash, struct item item, struct kv_fiel
     out->value = kv_key_name(item.value, timed ? TIMED_HEAD_SIZE : PLAIN_HEAD_SIZE);
     if (timed)
         out->deadline_ms = (int64_t)load_u64(item.value.data + 1);
-    return out->deadline_ms > hash->kv->now_ms;
+    return out->deadline_ms > kv_expired_until_ms(hash->kv);
 }
 
 struct items_cursor kv_hash_walk(const struct kv_value *hash)

@@ -67,7 +67,7 @@ static enum outcome change(struct kv_value *hash, struct span name, unsigned con
         return NO_FIELD;
     if (!kv_expire_conditions_hold(conditions, field.deadline_ms, deadline_ms))
         return DECLINED;
-    if (deadline_ms <= hash->kv->now_ms) {
+    if (deadline_ms <= kv_expired_until_ms(hash->kv)) {
         (void)kv_hash_remove(hash, name);
         return DELETED;
     }
@@ -77,7 +77,9 @@ static enum outcome change(struct kv_value *hash, struct span name, unsigned con
 
 static void changes_done(struct kv_value *hash, int64_t deadline_ms)
 {
-    kv_value_done(hash, deadline_ms == KV_NEVER ? "hpersist" : deadline_ms > hash->kv->now_ms ? "hexpire" : "hexpired");
+    kv_value_done(hash, deadline_ms == KV_NEVER                       ? "hpersist"
+                        : deadline_ms > kv_expired_until_ms(hash->kv) ? "hexpire"
+                                                                      : "hexpired");
 }
 
 static void expire(struct kv_call *call, bool relative, enum kv_unit unit)
@@ -225,7 +227,7 @@ static bool fields_suit(const struct kv_value *hash, struct span pairs, enum kv_
 /* Fields whose deadline is over are set and then deleted, for the sake of those who listen. */
 static void fields_set(struct kv_value *hash, struct span pairs, bool keep, int64_t deadline_ms)
 {
-    bool over = deadline_ms <= hash->kv->now_ms;
+    bool over = deadline_ms <= kv_expired_until_ms(hash->kv);
     struct kv_field given;
     for (struct span rest = pairs; pair_next(&rest, &given);) {
         struct kv_field field = {.deadline_ms = over ? KV_NEVER : deadline_ms};

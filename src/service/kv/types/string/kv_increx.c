@@ -146,7 +146,7 @@ static bool store(struct kv_call *call, const struct increment *increment, struc
     int64_t old_ms = spot_deadline_ms(spot);
     bool expires = increment->expiry.given && !(increment->keeps_expiry && old_ms != KV_NEVER);
     int64_t deadline_ms = expires ? increment->deadline_ms : increment->persists ? KV_NEVER : old_ms;
-    if (expires && deadline_ms <= call->kv->now_ms)
+    if (expires && deadline_ms <= kv_expired_until_ms(call->kv))
         return kv_call_delete(call, spot);
     char text[KV_FLOAT_SIZE_MAX];
     size_t size = increment->is_real ? kv_float_print(call->kv, text, value.real)

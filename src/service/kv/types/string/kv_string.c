@@ -137,7 +137,7 @@ void kv_getex(struct kv_call *call)
     kv_call_value(call, spot.entry);
     if (spot.entry == NULL || !kv_answer_fits(call) || !getex_changes(&options, &spot, &deadline_ms))
         return;
-    if (deadline_ms <= call->kv->now_ms)
+    if (deadline_ms <= kv_expired_until_ms(call->kv))
         kv_call_delete(call, &spot);
     else if (!kv_call_failed(call, kv_store_set_deadline(call->kv, &spot, deadline_ms, call->bytes_max)))
         kv_notify(call->kv, &spot, NOTIFY_GENERIC, options.persist ? "persist" : "expire");
