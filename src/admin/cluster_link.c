@@ -8,15 +8,16 @@
 
 #include "base/error.h"
 
+static const char *variable_with_password(void)
+{
+    const char *password = getenv("REDISCLI_AUTH");
+    return password != NULL && password[0] != '\0' ? "REDISCLI_AUTH" : "LOCKSTEP_REQUIREPASS";
+}
+
 static const char *password_of_process(void)
 {
-    static const char *const names[] = {"REDISCLI_AUTH", "LOCKSTEP_REQUIREPASS"};
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        const char *password = getenv(names[i]);
-        if (password != NULL && password[0] != '\0')
-            return password;
-    }
-    return NULL;
+    const char *password = getenv(variable_with_password());
+    return password != NULL && password[0] != '\0' ? password : NULL;
 }
 
 struct cluster_login cluster_login_of_process(int timeout_ms)
@@ -152,9 +153,12 @@ static enum cluster_outcome log_in(struct cluster_link *link)
         return CLUSTER_OK;
     if (!login->from_environment || !cluster_error_is(link, "WRONGPASS"))
         return outcome;
-    if (named)
-        return cluster_fail(link, outcome, "%s has no enabled user %s with the password in REDISCLI_AUTH",
+    if (login->password == NULL)
+        return cluster_fail(link, outcome, "%s has no enabled user %s without a password; put it into REDISCLI_AUTH",
                             link->address, login->user);
+    if (named)
+        return cluster_fail(link, outcome, "%s has no enabled user %s with the password in %s", link->address,
+                            login->user, variable_with_password());
     return cluster_fail(
         link, outcome,
         "%s has another password than REDISCLI_AUTH or LOCKSTEP_REQUIREPASS says, or its user default is off; "

@@ -246,8 +246,11 @@ void join_prepare(struct host_options *options)
     options->ask_to_join = join_ask;
     if (options->join == NULL)
         return;
-    if (cluster_login_of_process(0).password == NULL && options->password != NULL)
+    if (cluster_login_of_process(0).password == NULL && options->password != NULL) {
         setenv("REDISCLI_AUTH", options->password, 1);
+        unsetenv("LOCKSTEP_CLI_USER"); /* that password is the one of the user default */
+        reach->user = NULL;
+    }
     reach->passphrase = tls[TLS_KEY_FILE_PASS];
     if (reach_has_tls(reach) || getenv("LOCKSTEP_CLI_TLS") != NULL || !tls_given(tls[TLS_PORT]) ||
         strcmp(tls[TLS_PORT], "0") == 0)

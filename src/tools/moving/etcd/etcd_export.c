@@ -170,7 +170,8 @@ void etcd_export(const struct source *to, bool replace)
     export->etcd = (struct etcd_link){
         .name = "etcd",
         .where_hint = "--to must name a client port of etcd, with etcds:// if that has TLS",
-        .login_hint = "--to etcd://USER:PASSWORD@HOST:PORT must name a user who may read and write all keys",
+        .login_hint =
+            "--to etcd://USER@HOST:PORT must name a user who may read and write all keys, with its password in IMPORT_AUTH or as USER:PASSWORD",
         .addresses = to->addresses[0],
         .user = to->user[0] != '\0' ? to->user : "root",
         .password = to->password,

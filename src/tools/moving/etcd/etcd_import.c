@@ -257,15 +257,16 @@ static void switch_over(struct etcd_import *import)
 void etcd_import(const struct source *source, bool replace)
 {
     struct etcd_import *import = moving_allocate(sizeof *import);
-    import->source = import->watch =
-        (struct etcd_link){.name = "the source",
-                           .where_hint = "--from must name a client port of etcd, with etcds:// if that has TLS",
-                           .login_hint = "--from etcd://USER:PASSWORD@HOST:PORT must name a user who may read all keys",
-                           .addresses = source->addresses[0],
-                           .user = source->user[0] != '\0' ? source->user : "root",
-                           .password = source->password,
-                           .reach = source->reach,
-                           .patience_ns = source->patience_ns};
+    import->source = import->watch = (struct etcd_link){
+        .name = "the source",
+        .where_hint = "--from must name a client port of etcd, with etcds:// if that has TLS",
+        .login_hint =
+            "--from etcd://USER@HOST:PORT must name a user who may read all keys, with its password in IMPORT_AUTH or as USER:PASSWORD",
+        .addresses = source->addresses[0],
+        .user = source->user[0] != '\0' ? source->user : "root",
+        .password = source->password,
+        .reach = source->reach,
+        .patience_ns = source->patience_ns};
     struct etcd_census census = etcd_census(&import->source, true);
     etcd_target_open(&import->target, census, replace, source->patience_ns);
     moving_leaves("the cluster holds an incomplete copy; begin again with --replace");

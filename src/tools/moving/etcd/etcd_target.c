@@ -112,7 +112,7 @@ struct etcd_link etcd_link_to_cluster(int64_t patience_ns)
         .where_hint = "for etcd's keys, -p and -a must name the nodes' --etcd-port or --etcd-tls-port",
         .login_hint = "--user must be allowed to read, put and delete all keys, with its password in REDISCLI_AUTH",
         .addresses = addresses_of_process(),
-        .user = login.user != NULL ? login.user : "default",
+        .user = login.user != NULL && login.user[0] != '\0' ? login.user : "default",
         .password = login.password,
         .reach = login.reach,
         .patience_ns = patience_ns};
