@@ -1,19 +1,22 @@
 #!/usr/bin/python3
 """`redis-cli --rdb` saves three nodes, and a real Redis loads the file.
 
-usage: rdb_snapshot_test.py [Snapshot.test_NAME]...
+usage: rdb_snapshot_test.py [CLASS.test_NAME]...
 """
+import os
 import re
 import socket
 import subprocess
 import threading
 import unittest
+from pathlib import Path
+from unittest import mock
 
 from moving_test import LATER_MS, LIBRARY, OF_REDIS_8, Client, WithCluster, fill
 from support.waiting import until
 
 
-class Snapshot(WithCluster):
+class Saving(WithCluster):
     def save(self, *options, port=None):
         command = ["redis-cli", "-p", str(port or self.port), *options, "--rdb", self.file]
         return subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=120)
@@ -23,6 +26,7 @@ class Snapshot(WithCluster):
         done = self.save(*options, port=port)
         self.assertEqual(done.returncode, 0, done.stdout)
         self.assertNotIn("error", done.stdout)
+        self.assertEqual(self.file.read_bytes()[:9], b"REDIS0010")
         return self.start_redis().client
 
     def refused(self, saying, *options):
@@ -31,6 +35,8 @@ class Snapshot(WithCluster):
         self.assertIn(saying, done.stdout)
         self.assertFalse(self.file.exists())
 
+
+class Snapshot(Saving):
     def unsent_bytes(self):
         return sum(int(size) for size in re.findall(rb"omem=(\d+) .*cmd=sync", self.ours("CLIENT LIST")))
 
@@ -94,8 +100,6 @@ class Snapshot(WithCluster):
     def test_what_the_file_cannot_hold_is_refused(self):
         self.ours("QUEUE.PUT jobs one")
         self.refused("lockstep backup save")
-        self.ours.lines(["DEL jobs", "HSET h a 1", f"HPEXPIREAT h {LATER_MS} FIELDS 1 a"])
-        self.refused("lockstep export --for")
 
     def test_it_needs_the_rights_of_a_backup(self):
         self.ours("ACL SETUSER reader on >secret ~* +@all -@admin")
@@ -122,6 +126,31 @@ class Snapshot(WithCluster):
         self.addCleanup(self.ours, "GROUP.DROP orders")
         until("the node has the group", lambda: b"orders" in self.ours("GROUP.LIST"))
         self.refused("lockstep export")
+
+
+class ColdValues(Saving):
+    """LOCKSTEP_PLANTED_CACHE leaves the nodes no memory for values."""
+
+    @classmethod
+    def prepare(cls, _):
+        cls.enterClassContext(mock.patch.dict(os.environ, LOCKSTEP_PLANTED_CACHE="0"))
+
+    def test_they_are_saved_as_they_were_when_the_snapshot_began(self):
+        fill(self.ours)
+        self.ours("FUNCTION LOAD", LIBRARY)
+        for part in range(12):
+            self.ours.mset({f"key:{part}:{number}": os.urandom(20000) for number in range(50)})
+        data = Path(self.cluster.nodes[0].data)
+        until("the values are in files", lambda: sum(each.stat().st_size for each in data.glob("values-*")) > 19e6,
+              despite=(OSError,))
+        back = self.saved()
+        self.same(self.ours, back, *OF_REDIS_8)
+        self.assertEqual(back("FCALL twice 0 21"), 42)
+        with socket.create_connection(("127.0.0.1", self.port), timeout=60) as slow, slow.makefile("rb") as stream:
+            slow.sendall(b"SYNC\r\n")
+            size = int(stream.readline()[1:])
+            self.ours.lines(["FLUSHALL", "SAVE", "SET later 1", "SAVE"])
+            self.assertTrue(stream.read(size) == self.file.read_bytes())
 
 
 if __name__ == "__main__":

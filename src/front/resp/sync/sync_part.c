@@ -2,16 +2,18 @@
  *
  * A linearizable read brings this node's copy up to date, and the node writes a checkpoint of it. That checkpoint is
  * read back twice, one piece in a turn. The first pass measures the file, and finds what it cannot hold while an error
- * can still be answered. The second pass sends it, as fast as the client reads. A front makes one snapshot at a time.
- */
+ * can still be answered. It begins anew if a value needs a newer format than the one that it has assumed. The second
+ * pass sends the file, as fast as the client reads. A front makes one snapshot at a time. */
 #include "base/error.h"
 #include "base/time.h"
 #include "front/resp/core/front_errand.h"
 #include "front/resp/core/front_text.h"
+#include "front/resp/sync/state_reader.h"
 #include "node/backup/node_backup.h"
 #include "node/capabilities.h"
-#include "node/node_cold.h"
+#include "service/kv/dump/rdb.h"
 #include "service/kv/dump/rdb_checkpoint.h"
+#include "service/kv/kv_import.h"
 
 static const int64_t LOOK_NS = NS_PER_MS;
 static const int64_t PATIENCE_NS = 60 * NS_PER_S; /* for a checkpoint to begin, and for the client to read on */
@@ -20,13 +22,14 @@ struct snapshot {
     struct connection *connection; /* NULL: none is being made */
     uint32_t sequence;             /* of SYNC's slot */
     enum { AWAITS_CHECKPOINT, MEASURES, SENDS } stage;
-    uint64_t index;                    /* that the checkpoint must reach; from MEASURES on, the checkpoint's own */
-    uint64_t offset;                   /* of the next piece of the checkpoint */
+    uint64_t index;                    /* that the checkpoint must reach */
+    struct state_reader *reader;       /* from MEASURES on */
+    unsigned version;                  /* of the file */
     struct rdb_conversion *conversion; /* NULL between the passes, and when one has read everything */
     struct buffer file;                /* its next bytes */
     size_t sent;                       /* of those */
     uint64_t size;                     /* of the whole file, as far as it is measured */
-    int64_t moved_ns, read_ns;         /* when it last made progress, and when the checkpoint was last read */
+    int64_t moved_ns, held_ns;         /* when it last made progress, and last had the node keep the checkpoint */
 };
 
 struct sync_client {
@@ -55,6 +58,7 @@ static void forget(struct connection *connection)
         return;
     unpark(connection, PARK_SNAPSHOT);
     rdb_conversion_free(snapshot->conversion);
+    state_reader_free(snapshot->reader);
     buffer_free(&snapshot->file);
     *snapshot = (struct snapshot){0};
 }
@@ -86,31 +90,15 @@ static void finish(struct snapshot *snapshot)
 #define ERROR_NO_ROOM "-OOM no memory left to make the snapshot\r\n"
 #define ERROR_SPREAD "-ERR SYNC saves a cluster whose keys are in one group; use `lockstep export`\r\n"
 
-static const char *error_of(enum rdb_conversion_result result)
-{
-    switch (result) {
-    case CONVERSION_GOES_ON:
-        return NULL;
-    case CONVERSION_FAILED:
-        break;
-    case CONVERSION_MET_QUEUE:
-        return "-ERR a key is a queue, which no RDB file can hold; use `lockstep backup save`\r\n";
-    case CONVERSION_MET_TIMED_HASH:
-        return "-ERR a hash has fields that expire, which Redis 7.0 cannot load; use `lockstep export --for valkey` or "
-               "`--for redis8`\r\n";
-    case CONVERSION_MET_NEW_STREAM:
-        return "-ERR a stream has state that only Redis 8.8 can load; use `lockstep export --for redis8`\r\n";
-    }
-    return ERROR_NO_ROOM;
-}
-
-/* These three return NULL, or an error for the client. */
+/* The functions that follow return NULL, or an error for the client. */
 static const char *begin_pass(struct front *front, struct snapshot *snapshot)
 {
     struct node_group_status status;
-    snapshot->offset = 0;
-    if (node_group_status(front->node, 0, &status))
-        snapshot->conversion = rdb_conversion_create(front->heap, status.spec, &snapshot->file);
+    if (snapshot->reader == NULL || !node_group_status(front->node, 0, &status))
+        return ERROR_NO_ROOM;
+    state_reader_rewind(snapshot->reader);
+    snapshot->conversion = rdb_conversion_create(front->heap, status.spec, snapshot->version,
+                                                 state_reader_door(snapshot->reader), &snapshot->file);
     return snapshot->conversion != NULL ? NULL : ERROR_NO_ROOM;
 }
 
@@ -123,7 +111,7 @@ static const char *await_checkpoint(struct front *front, struct snapshot *snapsh
     if (front_keys_are_spread(front))
         return ERROR_SPREAD;
     if (offer.checkpoint_index >= snapshot->index) {
-        snapshot->index = offer.checkpoint_index;
+        snapshot->reader = state_reader_create(front->node, front->heap, offer.checkpoint_index);
         snapshot->stage = MEASURES;
         return begin_pass(front, snapshot);
     }
@@ -136,35 +124,45 @@ static const char *await_checkpoint(struct front *front, struct snapshot *snapsh
                : NULL;
 }
 
-/* Converts the next piece. A checkpoint begins with the node's own tables, and at index 0 there is none. */
+static const char *begin_newer_file(struct front *front, struct snapshot *snapshot)
+{
+    snapshot->version = rdb_conversion_needed_version(snapshot->conversion);
+    rdb_conversion_free(snapshot->conversion);
+    snapshot->conversion = NULL;
+    snapshot->size = 0;
+    buffer_clear(&snapshot->file);
+    return begin_pass(front, snapshot);
+}
+
+/* Converts the next piece. A few bytes of the checkpoint can stand for large cold values, or for many reads. */
 static const char *convert_piece(struct front *front, struct snapshot *snapshot)
 {
-    struct buffer piece = {.heap = front->heap};
+    enum { READS_MAX = 4 };
+    struct state_reader *reader = snapshot->reader;
+    struct buffer bytes = {.heap = front->heap};
     enum rdb_conversion_result result = CONVERSION_GOES_ON;
-    int error = snapshot->index == 0 ? OK
-                                     : node_backup_state(front->node, 0, snapshot->index, snapshot->offset, &piece);
-    bool is_last = snapshot->index == 0, is_annexed = false;
-    if (error == OK && !is_last) {
-        struct span bytes = span_from(buffer_span(&piece), STATE_PIECE_HEAD_SIZE);
-        uint64_t size = load_u64(piece.data), tables_size = load_u64(piece.data + 8);
-        is_annexed = snapshot->offset == tables_size && bytes.size >= 4 && load_u32(bytes.data) == ANNEX_MAGIC;
-        if (snapshot->offset >= tables_size && !is_annexed)
-            result = rdb_conversion_next(snapshot->conversion, bytes);
-        snapshot->offset = snapshot->offset < tables_size ? tables_size : snapshot->offset + bytes.size;
-        is_last = snapshot->offset == size;
+    uint64_t reads_end = state_reader_reads(reader) + READS_MAX, taken = 0;
+    bool has_more = true;
+    while (result == CONVERSION_GOES_ON && taken + snapshot->file.size < BACKUP_PIECE_BYTES &&
+           state_reader_reads(reader) < reads_end && (has_more = state_reader_next(reader, &bytes))) {
+        result = bytes.size > 0 ? rdb_conversion_next(snapshot->conversion, buffer_span(&bytes)) : result;
+        taken += bytes.size;
     }
-    buffer_free(&piece);
-    snapshot->read_ns = front->now_ns;
-    if (error != OK)
-        return error == ERROR_NO_MEMORY ? ERROR_NO_ROOM : "-TRYAGAIN the node's checkpoint cannot be read any more\r\n";
-    if (is_annexed)
-        return "-ERR SYNC saves only data that fits into the memory; use `lockstep export`\r\n";
-    if (is_last && result == CONVERSION_GOES_ON) {
+    buffer_free(&bytes);
+    if (state_reader_error(reader) != OK)
+        return state_reader_error(reader) == ERROR_NO_MEMORY
+                   ? ERROR_NO_ROOM
+                   : "-TRYAGAIN the node's checkpoint cannot be read any more\r\n";
+    if (result == CONVERSION_TOO_OLD)
+        return begin_newer_file(front, snapshot);
+    if (result == CONVERSION_MET_QUEUE)
+        return "-ERR a key is a queue, which no RDB file can hold; use `lockstep backup save`\r\n";
+    if (!has_more) {
         result = rdb_conversion_end(snapshot->conversion);
         rdb_conversion_free(snapshot->conversion);
         snapshot->conversion = NULL;
     }
-    return error_of(result);
+    return result == CONVERSION_GOES_ON ? NULL : ERROR_NO_ROOM;
 }
 
 static const char *measure(struct front *front, struct snapshot *snapshot)
@@ -185,23 +183,11 @@ static bool has_read_all(const struct connection *connection)
     return connection_backlog(connection) == 0;
 }
 
-/* The node keeps a checkpoint that was replaced only while somebody reads it. */
-static void await_client(struct front *front, struct snapshot *snapshot)
-{
-    if (front->now_ns - snapshot->moved_ns > PATIENCE_NS) {
-        connection_break_slow(snapshot->connection);
-    } else if (snapshot->conversion != NULL && front->now_ns - snapshot->read_ns > NS_PER_S) {
-        struct buffer piece = {.heap = front->heap};
-        (void)node_backup_state(front->node, 0, snapshot->index, snapshot->offset, &piece);
-        buffer_free(&piece);
-        snapshot->read_ns = front->now_ns;
-    }
-}
-
 static const char *send_piece(struct front *front, struct snapshot *snapshot)
 {
     struct connection *connection = snapshot->connection;
-    await_client(front, snapshot);
+    if (front->now_ns - snapshot->moved_ns > PATIENCE_NS)
+        connection_break_slow(connection);
     if (connection->broken || !has_read_all(connection))
         return NULL;
     snapshot->moved_ns = front->now_ns;
@@ -235,6 +221,10 @@ static void resume(struct connection *connection)
         fail(snapshot, error);
     if (snapshot->connection == NULL)
         return;
+    if (snapshot->conversion != NULL && front->now_ns - snapshot->held_ns > NS_PER_S) {
+        state_reader_hold(snapshot->reader);
+        snapshot->held_ns = front->now_ns;
+    }
     bool waits = snapshot->stage == AWAITS_CHECKPOINT || !has_read_all(connection);
     park(connection, &making_snapshot, front->now_ns + (waits ? LOOK_NS : 0));
 }
@@ -253,6 +243,9 @@ static enum front_outcome begin_snapshot(struct front_call *call)
     if (node_backup_offer(front->node, 0, &offer) != OK)
         return front_refuse(call,
                             "ERR this node has no copy that SYNC can save; ask another, or use `lockstep export`");
+    struct service_figures figures = {0};
+    if (node_service_figures(front->node, 0, &figures) && figures.import == IMPORT_UNDER_WAY)
+        return front_refuse(call, KV_ERROR_IMPORTING);
     if (snapshot_of(front)->connection != NULL)
         return front_refuse(call, "TRYAGAIN this node is sending a snapshot to another client");
     bool ok;
@@ -265,6 +258,7 @@ static enum front_outcome begin_snapshot(struct front_call *call)
     *snapshot_of(front) = (struct snapshot){.connection = connection,
                                             .sequence = sequence,
                                             .index = offer.index,
+                                            .version = RDB_VERSION_WRITTEN,
                                             .file.heap = front->heap,
                                             .moved_ns = front->now_ns};
     node_checkpoint_ask(front->node, 0);

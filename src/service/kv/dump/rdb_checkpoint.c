@@ -5,6 +5,7 @@
 #include "base/heap_growth.h"
 #include "service/kv/dump/kv_dump.h"
 #include "service/kv/dump/rdb_queue.h"
+#include "service/kv/dump/rdb_redis.h"
 #include "service/kv/call/kv_value.h"
 #include "service/kv/script/script.h"
 
@@ -13,6 +14,7 @@ enum { HEAD_SIZE = 8, FREED_PIECE = 1 << 20 };
 struct rdb_conversion {
     struct kv *kv;
     struct rdb_writer writer;
+    unsigned version, needed_version;
     uint64_t checksum;
     uint32_t db; /* that the file has selected; KV_ALL_DATABASES: none yet */
     enum rdb_conversion_result result;
@@ -32,12 +34,44 @@ static void write_functions(struct rdb_conversion *conversion, const struct entr
     }
 }
 
-static enum rdb_conversion_result result_of_tag(uint8_t tag)
+static bool warm(struct kv *kv, struct cold_value *value)
 {
-    return tag == RDB_QUEUE        ? CONVERSION_MET_QUEUE
-           : tag == RDB_HASH_TIMED ? CONVERSION_MET_TIMED_HASH
-           : tag == RDB_STREAM_5   ? CONVERSION_MET_NEW_STREAM
-                                   : CONVERSION_GOES_ON;
+    enum { BODY_ROOM = 4096 };
+    return value == nullptr ||
+           (heap_has_room(kv->heap, (size_t)value->size + BODY_ROOM) && cold_try_warm(&kv->cold, value));
+}
+
+/* Reads what is cold of a value. That may fail here, which it must not when the value is used. */
+static bool warm_entry(struct kv *kv, const struct entry *entry)
+{
+    if (entry->type == TYPE_STRING)
+        return !entry_is_stub(entry) || warm(kv, entry_cold_value(entry));
+    const struct items row = entry_items(kv, entry);
+    for (struct items_residence at = {}; kv->memory.cache.places > 0 && at.end < items_count(&row);) {
+        at = items_residence_at(&row, at.end);
+        if (!warm(kv, at.value))
+            return false;
+    }
+    return true;
+}
+
+/* Turns the payload of DUMP at the end of the file into its value. False: the heap is full. */
+static bool unwrap_payload(struct rdb_conversion *conversion, size_t payload_at)
+{
+    struct buffer *out = conversion->writer.out, copy = {.heap = conversion->kv->heap};
+    unsigned tag = out->data[payload_at];
+    struct span value = span_of(out->data + payload_at + 1, out->size - payload_at - 1 - RDB_TRAILER_SIZE);
+    if (!rdb_redis_differs(tag, conversion->version)) {
+        memmove(out->data + payload_at, value.data, value.size);
+        out->size = payload_at + value.size;
+        return true;
+    }
+    if (!buffer_append(&copy, value.data, value.size))
+        return false;
+    out->size = payload_at;
+    rdb_redis_write(&conversion->writer, tag, buffer_span(&copy));
+    buffer_free(&copy);
+    return !conversion->writer.failed;
 }
 
 /* A payload of DUMP is a tag, a value and a trailer. A file has the tag, the key and the value. */
@@ -65,11 +99,14 @@ static enum rdb_conversion_result write_key(struct rdb_conversion *conversion, c
         out->size = begin;
         return CONVERSION_GOES_ON;
     }
+    unsigned tag = out->data[payload_at];
+    if (tag == RDB_QUEUE)
+        return CONVERSION_MET_QUEUE;
+    if ((conversion->needed_version = rdb_redis_version_for(tag)) > conversion->version)
+        return CONVERSION_TOO_OLD;
     conversion->db = spot->db;
-    out->data[tag_at] = out->data[payload_at];
-    out->size -= 1 + RDB_TRAILER_SIZE;
-    memmove(out->data + payload_at, out->data + payload_at + 1, out->size - payload_at);
-    return result_of_tag(out->data[tag_at]);
+    out->data[tag_at] = (uint8_t)rdb_redis_tag(tag);
+    return unwrap_payload(conversion, payload_at) ? CONVERSION_GOES_ON : CONVERSION_FAILED;
 }
 
 static void collect_all(struct kv *kv)
@@ -82,16 +119,21 @@ static bool take_entry(void *context, uint32_t db, struct entry *entry, int64_t 
 {
     struct rdb_conversion *conversion = context;
     const struct spot spot = {.key = entry_key(entry), .block = entry, .entry = entry, .db = db};
-    if (db == KV_OWN && span_equal(spot.key, span_string(SCRIPT_LIBRARIES)))
+    bool has_functions = db == KV_OWN && span_equal(spot.key, span_string(SCRIPT_LIBRARIES));
+    bool is_key = db != KV_OWN && deadline_ms > conversion->kv->now_ms;
+    if ((has_functions || is_key) && !warm_entry(conversion->kv, entry))
+        conversion->result = CONVERSION_FAILED;
+    else if (has_functions)
         write_functions(conversion, entry);
-    else if (db != KV_OWN && deadline_ms > conversion->kv->now_ms)
+    else if (is_key)
         conversion->result = write_key(conversion, &spot, deadline_ms);
     entry_free(&conversion->kv->pool, entry);
     collect_all(conversion->kv);
     return conversion->result == CONVERSION_GOES_ON;
 }
 
-struct rdb_conversion *rdb_conversion_create(struct heap *heap, const struct group_spec *spec, struct buffer *out)
+struct rdb_conversion *rdb_conversion_create(struct heap *heap, const struct group_spec *spec, unsigned version,
+                                             const struct cold_door *door, struct buffer *out)
 {
     enum { EMPTY_SERVICE_BYTES_MAX = 256 << 10 }; /* a service that fails half-way frees nothing */
     struct rdb_conversion *conversion = heap_alloc_zero(heap, sizeof *conversion);
@@ -101,19 +143,28 @@ struct rdb_conversion *rdb_conversion_create(struct heap *heap, const struct gro
         heap_free(heap, conversion);
         return NULL;
     }
-    *conversion = (struct rdb_conversion){.kv = kv, .writer.out = out, .db = KV_ALL_DATABASES};
+    *conversion = (struct rdb_conversion){.kv = kv, .writer.out = out, .version = version, .db = KV_ALL_DATABASES};
+    kv->memory.cache.door = door;
     kv_restore_begin(kv);
     kv->restore.hand_over = take_entry;
     kv->restore.context = conversion;
     return conversion;
 }
 
+unsigned rdb_conversion_needed_version(const struct rdb_conversion *conversion)
+{
+    return conversion->needed_version;
+}
+
 /* Returns where the new bytes of the file begin in the buffer. */
 static size_t begin_step(struct rdb_conversion *conversion)
 {
     size_t begin = conversion->writer.out->size;
-    if (!conversion->begun)
-        rdb_write_bytes(&conversion->writer, span_string("REDIS0010"));
+    if (!conversion->begun) {
+        const uint8_t digits[] = {(uint8_t)('0' + conversion->version / 10), (uint8_t)('0' + conversion->version % 10)};
+        rdb_write_bytes(&conversion->writer, span_string("REDIS00"));
+        rdb_write_bytes(&conversion->writer, span_of(digits, sizeof digits));
+    }
     conversion->begun = true;
     return begin;
 }

@@ -10,7 +10,7 @@ static enum rdb_conversion_result convert(struct kv_test *test, struct span chec
 {
     size_t used = heap_used(test->heap);
     *file = (struct buffer){.heap = test->other};
-    struct rdb_conversion *conversion = rdb_conversion_create(test->heap, &test->spec, file);
+    struct rdb_conversion *conversion = rdb_conversion_create(test->heap, &test->spec, RDB_VERSION_WRITTEN, NULL, file);
     assert_non_null(conversion);
     enum rdb_conversion_result result = CONVERSION_GOES_ON;
     for (size_t at = 0; at < checkpoint.size && result == CONVERSION_GOES_ON; at += piece)

@@ -219,7 +219,7 @@ static bool take_placed_block(struct kv *kv)
 
 static bool may_have_places(const struct kv *kv)
 {
-    return kv->typed && kv->restore.stage == RESTORE_WHOLE && kv->restore.hand_over == NULL;
+    return kv->typed && kv->restore.stage == RESTORE_WHOLE;
 }
 
 static bool take_item_head(struct kv *kv)
