@@ -586,7 +586,8 @@ def with_tls_and_a_password(cluster):
                 "--tls-key-file", f"{folder}/node-{node}.key", "--requirepass", password]
 
     cluster.nodes[1] = cluster.machine("server", *secured(1, "right")).start()
-    second = cluster.newcomer(*secured(2, "right")).start()
+    with mock.patch.dict(os.environ, LOCKSTEP_CLI_USER="admin"):  # its own password is not that user's
+        second = cluster.newcomer(*secured(2, "right")).start()
     until("it is admitted", lambda: second.said("is admitted"))
     assert "password" in refused(*cluster.newcomer(*secured(3, "wrong")).arguments)
     client = ["--cacert", f"{folder}/ca.crt", "--cert", f"{folder}/client.crt", "--key", f"{folder}/client.key"]

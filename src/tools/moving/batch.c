@@ -103,8 +103,7 @@ static bool try_tell(struct remote *remote, bool begins)
     return happened;
 }
 
-/* Says that the import begins or ends. That may be repeated, and watches the mark, so that no late copy has an effect.
- */
+/* Says that the import begins or ends, which may be repeated. It watches the mark, so a late copy has no effect. */
 static void tell(struct batch *batch, bool begins)
 {
     for (uint64_t since_ns = 0;; remote_pause(batch->remote, &since_ns)) {

@@ -231,6 +231,7 @@ uint64_t state_reader_reads(const struct state_reader *reader)
 void state_reader_hold(struct state_reader *reader)
 {
     struct buffer piece = {.heap = reader->list.heap};
-    (void)node_backup_state(reader->node, 0, reader->index, 0, &piece);
+    if (reader->index != 0)
+        (void)node_backup_state(reader->node, 0, reader->index, 0, &piece);
     buffer_free(&piece);
 }
