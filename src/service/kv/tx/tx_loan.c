@@ -280,7 +280,7 @@ static const char *put(struct loans *loans, struct kv_call *call, struct spot *s
                        const struct kv_record *record)
 {
     struct meter_step *meter = tx_step_meter(call->kv);
-    if (record->deadline_ms <= call->kv->now_ms)
+    if (record->deadline_ms <= kv_expired_until_ms(call->kv))
         return kv_store_drop(call->kv, spot);
     if (record->type == TYPE_STRING)
         return kv_call_put(call, spot, record->value.bytes, record->deadline_ms);
