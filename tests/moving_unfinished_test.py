@@ -89,6 +89,7 @@ class Unfinished(moving_test.WithCluster):
             until("the node answers", lambda port=port: ask(port, "DBSIZE") == 6, despite=(OSError,))
         self.is_refused_everywhere()
         self.is_reported("an import is running or has not finished")
+        self.assertIn("an import is running", self.tool("export", str(self.file))[1])
         self.ends(self.start("import", "--accept"), saying="may be missing or stale")
         for port in self.cluster.ports:
             self.assertEqual(talk(port, "MGET a b c later:1", "PEXPIRETIME a"), [["1", "1", "1", None], LATER_MS])

@@ -19,11 +19,11 @@ enum import_state kv_import_state(const struct kv *kv)
                                                                                        : IMPORT_NONE;
 }
 
-/* Channels and locks are no part of an import, WATCH shows no value, and probes use DBSIZE. */
+/* Channels and locks are no part of an import, WATCH and TTL show no value, and probes use DBSIZE. */
 static bool reaches_keys(const struct command_spec *spec)
 {
     if (spec == NULL || spec->group == GROUP_PUBSUB || spec->group == GROUP_LOCKS || spec->op == OP_WATCH ||
-        spec->op == OP_DBSIZE)
+        spec->op == OP_TTL || spec->op == OP_DBSIZE)
         return false;
     return command_has_keys(spec) || (spec->key_flags & KEYS_OF_ALL_GROUPS) != 0;
 }

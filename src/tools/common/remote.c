@@ -161,8 +161,7 @@ int64_t remote_count_all(struct remote *remote)
 static void add_scan(struct requests *requests, const struct remote_scan *scan, struct span cursor)
 {
     requests_add(requests, "SELECT %d", scan->db);
-    requests_put(requests, "SCAN %b", cursor);
-    requests_add(requests, scan->all_groups ? "COUNT %d ALLGROUPS" : "COUNT %d", scan->count);
+    requests_add(requests, "SCAN %b COUNT %d", cursor, scan->count);
 }
 
 const struct resp_value *remote_scan(struct remote *remote, struct remote_scan *scan)

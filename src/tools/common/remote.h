@@ -60,7 +60,6 @@ int64_t remote_count_all(struct remote *remote);
 /* A walk through the keys of a database. Each that stays comes once. */
 struct remote_scan {
     int64_t db, count;
-    bool all_groups; /* whatever `database-scope` says */
     struct resp_value answers;
 };
 /* An array of the next ones, not empty; NULL at the end. */

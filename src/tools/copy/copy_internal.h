@@ -38,6 +38,7 @@ struct key_set {
 struct copy_side {
     struct position position;
     int64_t time_ns;
+    bool is_of_import; /* one is unfinished */
     struct directory directory;
     /* The writes of transactions that their home has committed, and some other group has only prepared. */
     struct key_set late_keys;

@@ -21,6 +21,8 @@ void omit(struct omissions *omissions, struct span name, const char *why, const 
 void omissions_check(struct omissions *omissions, struct state state)
 {
     uint32_t place = 0;
+    if (state_is_of_import(state))
+        moving_fail("an import is running, or has not finished; `lockstep doctor` says what to do");
     for (const char *group; (group = state_next_lacking_group(state, &place)) != nullptr;)
         omit(omissions, span_string(group), "is a group whose protocol keeps no common log of its keys", nullptr);
 }

@@ -3,6 +3,7 @@
 
 #include "base/array.h"
 #include "base/panic.h"
+#include "service/kv/kv_import.h"
 #include "service/kv/lock/kv_lock.h"
 #include "service/kv/script/script_rows.h"
 #include "tools/copy/copy_internal.h"
@@ -230,10 +231,12 @@ bool state_settle(struct copy *copy)
     struct buffer commits = {.heap = moving_heap()};
     bool is_whole = true;
     state_drop_late_writes(live);
+    live->is_of_import = false;
     for (struct copied **group = copy->groups; group < copy->groups + copy->count; group++) {
         if (!(*group)->sides[SIDE_LIVE].is_in)
             continue;
         (*group)->sides[SIDE_LIVE].shard = (*group)->kv->shard;
+        live->is_of_import |= kv_import_is_unfinished((*group)->kv);
         moving_require_memory(tx_list_commits((*group)->kv, &commits));
     }
     for (struct copied **group = copy->groups; commits.size > 0 && group < copy->groups + copy->count; group++)
@@ -384,6 +387,11 @@ struct position state_position(struct state state)
 int64_t state_time_ns(struct state state)
 {
     return state.copy->sides[state.side].time_ns;
+}
+
+bool state_is_of_import(struct state state)
+{
+    return state.copy->sides[state.side].is_of_import;
 }
 
 struct items state_libraries(struct state state)

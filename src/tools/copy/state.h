@@ -62,6 +62,8 @@ struct change_visitor {
  * changed. From the state without keys, the databases come in their order. */
 void state_changes(struct state old, struct state new, const struct change_visitor *visitor);
 
+/* Is an import under way, or has one not finished? */
+bool state_is_of_import(struct state state);
 /* The code of the libraries of functions, as the values of items. */
 struct items state_libraries(struct state state);
 /* False: no lock is held. */

@@ -214,7 +214,7 @@ static void read_target(struct wish *wish, struct source *out)
     const struct lines_wish *lines = &wish->lines;
     bool is_redis = strstr(wish->to, "://") != nullptr && strncmp(wish->to, "etcd", strlen("etcd")) != 0;
     const char *wrong = is_redis ? source_parse_url(out, wish->to)
-                                 : "takes redis://[[USER]:PASSWORD@]HOST[:PORT], rediss:// for TLS, or - for lines of JSON";
+                                 : "takes redis://[[USER][:PASSWORD]@]HOST[:PORT], rediss:// for TLS, or - for lines of JSON";
     if (wrong != nullptr)
         subcommand_refuse(&cli_follow, "--to %s", wrong);
     if (lines->from != nullptr || lines->prefixes.count > 0 || lines->keep_ns != 0)
@@ -284,7 +284,7 @@ static const char *prefix_take(void *field, const struct option *, const char *v
 
 static const struct option options[] = {
     {"to", 0, OPTION_TEXT, "URL", AT(to), 1,
-     .help = "the Redis or Valkey to keep equal, as redis://[[USER]:PASSWORD@]HOST[:PORT] or rediss:// for TLS; its "
+     .help = "the Redis or Valkey to keep equal, as redis://[[USER][:PASSWORD]@]HOST[:PORT] or rediss:// for TLS; its "
              "password may also be in IMPORT_AUTH. With - the changes go to standard output, as lines of JSON"},
     {"data", 0, OPTION_TEXT, "DIR", AT(directory), 1,
      .help = "where it keeps its own copy; without it, lockstep-follow-HOST:PORT or lockstep-follow-lines"},

@@ -89,14 +89,7 @@ static const struct option options[] = {
      .help = "a running server to copy and follow; redis://[[USER][:PASSWORD]@]HOST[:PORT] is a Redis or any node of a "
              "Redis Cluster, and etcd:// is an etcd. Use rediss:// or etcds:// for TLS. If the URL has no password, it "
              "is taken from IMPORT_AUTH"},
-    {"from-cacert", 0, OPTION_TEXT, "FILE", OPTION_AT(struct wish, from_reach.cacert), 1,
-     .help = "like --cacert, for the server of --from"},
-    {"from-cert", 0, OPTION_TEXT, "FILE", OPTION_AT(struct wish, from_reach.cert), 1,
-     .help = "like --cert, for the server of --from"},
-    {"from-key", 0, OPTION_TEXT, "FILE", OPTION_AT(struct wish, from_reach.key), 1,
-     .help = "like --key, for the server of --from"},
-    {"from-sni", 0, OPTION_TEXT, "NAME", OPTION_AT(struct wish, from_reach.sni), 1,
-     .help = "like --sni, for the server of --from"},
+    OTHER_TLS_OPTIONS(struct wish, "from", from_reach),
     {"replace", 0, OPTION_ON, NULL, OPTION_AT(struct wish, replace), .help = "delete all keys and functions of the cluster first"},
     {"abandon", 0, OPTION_ON, NULL, OPTION_AT(struct wish, abandon),
      .help = "end an import that has not finished, and delete all keys and functions of the cluster"},
