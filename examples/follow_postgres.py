@@ -11,15 +11,16 @@ import json
 import os
 import subprocess
 import sys
+from typing import Any
 
-import psycopg2
+import psycopg2  # type: ignore[import]
 
 
 def raw(text: str | dict[str, str]) -> bytes:
     return text.encode() if isinstance(text, str) else base64.b64decode(text["base64"])
 
 
-def apply(sql: psycopg2.extensions.cursor, line: dict) -> None:
+def apply(sql: psycopg2.extensions.cursor, line: dict[str, Any]) -> None:
     if line.get("mark") == "snapshot" or (line.get("change") == "flush" and line["db"] == 0):
         sql.execute("DELETE FROM hashes")
     if "key" not in line or line["db"] != 0:

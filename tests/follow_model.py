@@ -203,7 +203,8 @@ def as_read(kind: bytes, deadline: int, value: Any) -> dict:
         value = dict(value)
     elif kind == b"stream":
         info = named(value)
-        value = {"last": id_of(info[b"last-generated-id"]), "entries": {id_of(at): each for at, each in info[b"entries"]},
+        value = {"last": id_of(info[b"last-generated-id"]),
+                 "entries": {id_of(at): each for at, each in info[b"entries"]},
                  "groups": {group[b"name"]: {
                      "delivered": id_of(group[b"last-delivered-id"]),
                      "consumers": {named(consumer)[b"name"] for consumer in group[b"consumers"]},
@@ -224,7 +225,8 @@ def change_large_value(rng: random.Random) -> list[Words]:
     consumer, first = rng.choice("abc"), f"{int(time.time() * 1000) - rng.randrange(3000)}-0"
     return rng.choice([
         [[rng.choice(["LPUSH", "RPUSH"]), "long", *some(many)]], [[rng.choice(["LPOP", "RPOP"]), "long", many // 3]],
-        [["LSET", "long", at, "x"]], [["LREM", "long", 0, *some(1)]], [["LINSERT", "long", "AFTER", *some(1), "y"]] * many,
+        [["LSET", "long", at, "x"]], [["LREM", "long", 0, *some(1)]],
+        [["LINSERT", "long", "AFTER", *some(1), "y"]] * many,
         [["HSET", "wide", *pairs(many)[::-1]]], [["HDEL", "wide", *some(9)]], [["SADD", "many", *some(many)]],
         [["SREM", "many", *some(9)]], [["ZADD", "ranked", *pairs(many)]], [["ZPOPMIN", "ranked", 5]],
         [["SETRANGE", "text", rng.randrange(200_000), *some(1)]], [["COPY", "wide", "wide2", "REPLACE"]],
@@ -267,8 +269,8 @@ class Load(threading.Thread):
         if commands:
             return commands(self.rng)
         drawn = draw(self.rng, self.families)
-        return drawn if all(not words[0].startswith((b"FLUSH", b"SWAPDB", b"BL", b"BR", b"BZ")) and b"BLOCK" not in words
-                            for words in drawn) else []
+        left_out = b"FLUSH", b"SWAPDB", b"BL", b"BR", b"BZ"
+        return [] if any(words[0].startswith(left_out) or b"BLOCK" in words for words in drawn) else drawn
 
     def run(self) -> None:
         while not self.ending.is_set():

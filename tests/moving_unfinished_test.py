@@ -95,6 +95,9 @@ class Unfinished(moving_test.WithCluster):
             self.assertEqual(talk(port, "MGET a b c later:1", "PEXPIRETIME a"), [["1", "1", "1", None], LATER_MS])
         self.assertEqual(contents(moving_test.Client(self.port)), contents(self.theirs))
         self.assertNotIn("import", self.tool("status")[1])
+        exported = subprocess.run([PROGRAM, "export", self.file, "-p", str(self.cluster.gateway.port)], text=True,
+                                  capture_output=True, check=False)
+        self.assertIn("keys: 5", exported.stdout, exported.stderr)
 
     def test_only_the_keys_of_an_import_are_abandoned(self):
         self.ours("SET mine 1")

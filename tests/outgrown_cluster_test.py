@@ -145,7 +145,8 @@ class Story:
                 lengths[line["key"]] = len(line["value"])
 
         lengths, client = {}, Client(self.port)
-        saving = Process(self.path("save.log"), "backup", "save", self.path("backup"), "--follow", "-p", str(self.port)).start()
+        saving = Process(self.path("save.log"), "backup", "save", self.path("backup"), "--follow", "-p", str(self.port))
+        saving.start()
         run = Follow("--to", "-", "-p", self.port, "--data", self.path("follow"), take=take)
         try:
             run.says("following.")

@@ -18,8 +18,8 @@ SHARDS, CONNECTIONS, BEAT_S, SECONDS_MIN = 12, (16, 64), 0.02, 6
 def following(bench: Bench, system: System, words: list[str]) -> Iterator[subprocess.Popen[str]]:
     command = [bench.options.program, *words, "-p", str(system.ports[0])]
     lines = "-" in words
-    with subprocess.Popen(command, cwd=system.folder, text=True, stdout=subprocess.DEVNULL if lines else subprocess.PIPE,
-                          stderr=subprocess.PIPE if lines else None) as process:
+    with subprocess.Popen(command, cwd=system.folder, text=True, stderr=subprocess.PIPE if lines else None,
+                          stdout=subprocess.DEVNULL if lines else subprocess.PIPE) as process:
         try:
             if not any(line.startswith("following") for line in process.stderr or process.stdout or []):
                 raise Failure(f"{' '.join(command)} has ended")
@@ -66,15 +66,16 @@ def measure(bench: Bench, kind: common.Kind, redis: type[System]) -> None:
         for connections in CONNECTIONS:
             bench.say(f"follow: {connections} connections")
             found: dict[str, list[common.Figures]] = {}
-            common.in_turns(bench.options.rounds, {name: functools.partial(turn, bench, system, target, words, connections)
-                                                   for name, words in ways.items()}, found)
+            loads = {name: functools.partial(turn, bench, system, target, words, connections)
+                     for name, words in ways.items()}
+            common.in_turns(bench.options.rounds, loads, found)
             backup = found["`backup save --follow`"]
-            rows += [[str(connections), name, f"{common.median(turns, 'rate'):,.0f}", common.ratio(turns, backup, "rate"),
-                      common.ratio(turns, backup, "nodes_us"),
+            rows += [[str(connections), name, f"{common.median(turns, 'rate'):,.0f}",
+                      common.ratio(turns, backup, "rate"), common.ratio(turns, backup, "nodes_us"),
                       f"{max(each['lag'] for each in turns):.1f} s" if "redis" in name else ""]
                      for name, turns in found.items()]
-    bench.section("Following a cluster",
-                  f"SETs of cluster clients on three nodes with {SHARDS} shards. The follower and its Redis share the "
-                  "processors with the nodes. The lag is the greatest age of an acknowledged write that the Redis lacked.",
-                  ["connections", "beside", "SET/s", "against the backup", "the nodes' time for a SET, against it", "lag"],
-                  rows)
+    bench.section(
+        "Following a cluster",
+        f"SETs of cluster clients on three nodes with {SHARDS} shards. The follower and its Redis share the processors "
+        "with the nodes. The lag is the greatest age of an acknowledged write that the Redis lacked.",
+        ["connections", "beside", "SET/s", "against the backup", "the nodes' time for a SET, against it", "lag"], rows)

@@ -12,8 +12,7 @@ enum {
 };
 
 extern const struct subcommand cli_server, cli_gateway, cli_keys, cli_certificates, cli_up, cli_status, cli_level;
-extern const struct subcommand cli_saga, cli_name, cli_mqtt, cli_bench, cli_import, cli_export, cli_follow,
-    cli_version;
+extern const struct subcommand cli_saga, cli_name, cli_mqtt, cli_bench, cli_import, cli_export, cli_follow, cli_version;
 extern const struct subcommand cli_doctor, cli_top, cli_scrub;
 extern const struct subcommand cli_member, cli_leader, cli_site, cli_shard;
 extern const struct subcommand cli_backup, cli_restore, cli_recover;

@@ -213,6 +213,29 @@ static void count_witnesses(struct donors *donors, const struct tally *tally)
     donors->witnesses = 1 + (uint32_t)(liars < DONORS_MAX ? liars : DONORS_MAX);
 }
 
+static void add_peers(struct donors *donors, const json_t *status)
+{
+    FOR_EACH (peer, figure_list(status, .peers)) {
+        char address[CLUSTER_ADDRESS_SIZE];
+        (void)escape_text(address, sizeof address, span_string(figure_text(peer, .client_address)), "");
+        donors_add(donors, address, strlen(address));
+    }
+}
+
+/* Its clients trust a gateway, so its nodes count as named by the user, in its place. */
+static void find_nodes_of_gateway(struct donors *donors, uint32_t place)
+{
+    json_t *status;
+    uint32_t count = donors->count;
+    if (donors->list[place].link.client == NULL || cluster_status(&donors->list[place].link, &status) != CLUSTER_OK)
+        return;
+    if (figure_holds(status, .gateway))
+        add_peers(donors, status);
+    if (donors->count > count)
+        donors->named = donors->count - 1;
+    json_decref(status);
+}
+
 /* Where nodes may lie, the user's list is not added to: a liar would name itself again and again. Returns the
  * cluster that the node says it is of, or 0. */
 static uint64_t find_others(struct donors *donors, uint32_t place)
@@ -223,11 +246,7 @@ static uint64_t find_others(struct donors *donors, uint32_t place)
         cluster_status(&donor->link, &status) != CLUSTER_OK)
         return 0;
     uint64_t cluster = strtoull(figure_text(status, .cluster_id), NULL, 16);
-    FOR_EACH (peer, figure_list(status, .peers)) {
-        char address[CLUSTER_ADDRESS_SIZE];
-        (void)escape_text(address, sizeof address, span_string(figure_text(peer, .client_address)), "");
-        donors_add(donors, address, strlen(address));
-    }
+    add_peers(donors, status);
     json_decref(status);
     return cluster;
 }
@@ -253,6 +272,8 @@ static bool look_at_first(struct donors *donors, struct offers *out)
             gather_offers(donors, with(nobody, i), 0, &offers);
         else if (error == ERROR_BUSY || error == ERROR_TIMEOUT)
             find_others_instead(donors);
+        if (i + 1 == donors->count && count_of(offers.from) == 0 && (error == OK || error == ERROR_INVALID))
+            find_nodes_of_gateway(donors, i);
         if (i + 1 == donors->count && count_of(offers.from) > 0) {
             count_witnesses(donors, &offers);
             (void)find_others(donors, next_of(offers.from, 0));

@@ -227,7 +227,10 @@ static bool copy_deliveries(struct saving *saving, const struct offer *offer, ui
         if (error != OK && asked > 1)
             continue;
         if (error == ERROR_NOT_FOUND)
-            return begin_anew(saving, offer, saving->wish->on_copied != nullptr ? "has a log that no longer reaches back to the copy" : "has a log that no longer reaches back to the backup");
+            return begin_anew(saving, offer,
+                              saving->wish->on_copied != nullptr
+                                  ? "has a log that no longer reaches back to the copy"
+                                  : "has a log that no longer reaches back to the backup");
         if (error != OK)
             return false;
         backup_write(&saving->writer, ARCHIVE_DELIVERIES, group->group, answer_text(&next));
@@ -329,7 +332,8 @@ static void explain_wait(struct saving *saving, bool has_partial, uint32_t hold_
                  unreached->origin.name);
     else if (has_partial || (late == NULL && absent_group(offers) != NULL))
         snprintf(why, sizeof saving->donors->why, "%s is down. %s", absent_group(offers)->origin.name,
-                 saving->wish->on_copied != nullptr ? "See `lockstep status`" : "With --allow-partial, a save does not wait for it");
+                 saving->wish->on_copied != nullptr ? "See `lockstep status`"
+                                                    : "With --allow-partial, a save does not wait for it");
     else
         snprintf(why, sizeof saving->donors->why,
                  "there is no point over all groups: %s does not end a marker within %u ms. See `lockstep status`; "
@@ -536,7 +540,8 @@ void saving_watch_points(struct saving *saving)
     saving->pointless = late != NULL ? saving->pointless + 1 : 0;
     if (late != NULL && saving->pointless == POINTLESS_SAVES)
         moving_warn("new writes cannot be %s while group %s ends no marker in time. See `lockstep status`, or raise "
-                    "--hold", saving->wish->on_copied != nullptr ? "passed on" : "restored", late->origin.name);
+                    "--hold",
+                    saving->wish->on_copied != nullptr ? "passed on" : "restored", late->origin.name);
 }
 
 struct saving *saving_begin(const struct backup_wish *wish, struct donors *donors, struct series *series)

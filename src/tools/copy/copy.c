@@ -64,8 +64,7 @@ static bool is_alone(const struct directory *directory)
 
 static bool is_new_point(const struct copy *copy, const struct revival_status *status)
 {
-    return is_alone(status->directory) &&
-           (!copy->has_point || status->index != copy->sides[SIDE_LIVE].position.index);
+    return is_alone(status->directory) && (!copy->has_point || status->index != copy->sides[SIDE_LIVE].position.index);
 }
 
 /* FOUND_NONE: it stands at the cut of copy.round. */

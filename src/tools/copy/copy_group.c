@@ -116,8 +116,9 @@ static void load(struct copy *copy, struct copied *group, const struct tape_reco
     const struct span body = tape_body(copy->tape, record, &group->body);
     reviver_take(&group->reviver, record->kind, body);
     if (moving_progress_due())
-        moving_say("loading group %s: %" PRIu64 " of %" PRIu64 " MiB", revival_status(group->reviver.revival).origin->name,
-                   load_u64(body.data) >> 20, group->state_bytes >> 20);
+        moving_say("loading group %s: %" PRIu64 " of %" PRIu64 " MiB",
+                   revival_status(group->reviver.revival).origin->name, load_u64(body.data) >> 20,
+                   group->state_bytes >> 20);
 }
 
 static bool take_record(struct copy *copy, struct copied *group)

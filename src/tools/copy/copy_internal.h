@@ -68,7 +68,7 @@ struct copy {
     struct copy_side sides[SIDE_COUNT];
     /* What may differ between the two sides. */
     struct key_set changed;
-    uint32_t replaced; /* a bit for each database of which any key may */
+    uint32_t replaced;           /* a bit for each database of which any key may */
     uint16_t owners[SLOT_COUNT]; /* a guess at the place of a slot's group */
 };
 

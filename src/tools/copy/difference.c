@@ -128,9 +128,9 @@ static bool is_same_item(struct editing *editing, uint64_t old_rank, uint64_t ne
 
 static struct gap narrowed(struct editing *editing, struct gap gap)
 {
-    for (; gap.old < gap.old_end && gap.new < gap.new_end && is_same_item(editing, gap.old, gap.new); gap.new++)
+    for (; gap.old < gap.old_end && gap.new < gap.new_end &&is_same_item(editing, gap.old, gap.new); gap.new ++)
         gap.old++;
-    for (; gap.old < gap.old_end && gap.new < gap.new_end && is_same_item(editing, gap.old_end - 1, gap.new_end - 1);
+    for (; gap.old < gap.old_end && gap.new < gap.new_end &&is_same_item(editing, gap.old_end - 1, gap.new_end - 1);
          gap.new_end--)
         gap.old_end--;
     return gap;
@@ -194,7 +194,7 @@ static struct edit element_edit(struct editing *editing, uint64_t rank, uint64_t
 static bool close_gap(struct editing *editing, struct gap gap)
 {
     uint64_t behind = editing->old.count - gap.old_end;
-    for (; gap.new > 0 && behind > 0 && gap.old < gap.old_end && gap.new < gap.new_end; gap.old++, gap.new++) {
+    for (; gap.new > 0 && behind > 0 && gap.old < gap.old_end &&gap.new < gap.new_end; gap.old++, gap.new ++) {
         if (is_same_item(editing, gap.old, gap.new))
             continue;
         struct edit edit = element_edit(editing, gap.new, gap.new, 0);
@@ -203,15 +203,16 @@ static bool close_gap(struct editing *editing, struct gap gap)
             return false;
     }
     uint64_t removed = gap.old_end - gap.old, length = gap.new + behind;
-    const struct edit removal = {.part.kind = PART_ELEMENT, .removes = true, .at = gap.new, .count = removed,
-                                 .length = length + removed};
+    const struct edit removal = {
+        .part.kind = PART_ELEMENT, .removes = true, .at = gap.new, .count = removed, .length = length + removed};
     if (removed > 0 && !tell(editing, &removal))
         return false;
     for (uint64_t done = 0; done < gap.new_end - gap.new; done++) {
         uint64_t rank = behind == 0 ? gap.new + done : gap.new_end - 1 - done;
         struct edit edit = element_edit(editing, rank, behind == 0 ? rank : gap.new, length + done);
         if (behind > 0)
-            edit.part.value = item_at(done == 0 ? &editing->old : &editing->new, done == 0 ? gap.old_end : rank + 1).value;
+            edit.part.value =
+                item_at(done == 0 ? &editing->old : &editing->new, done == 0 ? gap.old_end : rank + 1).value;
         if (!tell(editing, &edit))
             return false;
     }
@@ -259,8 +260,9 @@ static struct rdb_part part_in(const struct row_reader *reader, struct item item
 
 static bool tell_member(struct editing *editing, const struct item *old, const struct item *new)
 {
-    return tell(editing, &(struct edit){part_in(new != nullptr ? &editing->new : &editing->old, new != nullptr ? *new : *old),
-                                        .removes = new == nullptr});
+    return tell(editing,
+                &(struct edit){part_in(new != nullptr ? &editing->new : &editing->old, new != nullptr ? *new : *old),
+                               .removes = new == nullptr});
 }
 
 enum presence { IS_ABSENT, IS_OTHER, IS_SAME };
@@ -292,7 +294,7 @@ static bool tell_unless_there(struct editing *editing, bool is_old, struct rdb_p
 static bool look_up_members(struct editing *editing, bool is_old, uint64_t rank, uint64_t end)
 {
     struct row_reader *reader = is_old ? &editing->old : &editing->new;
-    if (rank == end)
+    if (rank == end || reader->value.entry == nullptr)
         return true;
     if (reader->value.entry->encoding == ENCODING_INTEGERS) {
         const struct kv_value set = kv_value_of(reader);
@@ -324,7 +326,8 @@ static bool member_edits(struct editing *editing)
                              (struct item_key){.head_size = 1, .head = {SECTION_NAMED + 1}}, tell_member);
     if (is_alike && !is_indexed(&editing->new))
         gap = narrowed(editing, gap);
-    return look_up_members(editing, false, gap.new, gap.new_end) && look_up_members(editing, true, gap.old, gap.old_end);
+    return look_up_members(editing, false, gap.new, gap.new_end) &&
+           look_up_members(editing, true, gap.old, gap.old_end);
 }
 
 /* ---- values ---- */

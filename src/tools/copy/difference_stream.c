@@ -56,7 +56,8 @@ static bool has_its_entry(struct editing *editing, const struct item *, const st
     if (new == nullptr)
         return true;
     (void)key_next_number(new->key, &offset);
-    return has_entry(&editing->new, key_id_at(new->key, offset)) || has_entry(&editing->old, key_id_at(new->key, offset));
+    return has_entry(&editing->new, key_id_at(new->key, offset)) ||
+           has_entry(&editing->old, key_id_at(new->key, offset));
 }
 
 static bool is_appended(struct editing *editing, const struct item *old, const struct item *new)
@@ -103,7 +104,8 @@ static bool tell_consumer(struct editing *editing, struct span key, bool removes
     struct stream_group group;
     size_t offset = 1;
     return !find_group(&editing->new, key_next_number(key, &offset), &group) ||
-           tell(editing, &(struct edit){{PART_CONSUMER, .name = key_name_at(key, offset)}, removes, .group = group.name});
+           tell(editing,
+                &(struct edit){{PART_CONSUMER, .name = key_name_at(key, offset)}, removes, .group = group.name});
 }
 
 static bool tell_removed_consumer(struct editing *editing, const struct item *old, const struct item *new)

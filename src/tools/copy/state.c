@@ -46,6 +46,7 @@ static uint32_t key_set_find(struct key_set *set, uint32_t db, struct span key)
 static struct key_change key_set_at(const struct key_set *set, uint32_t id)
 {
     struct span name = intern_span(&set->names, id);
+    invariant(name.size > 0, "COPY-3 the name of a key begins with its database");
     return (struct key_change){.db = name.data[0], .key = span_of(name.data + 1, name.size - 1)};
 }
 
@@ -176,22 +177,12 @@ struct value state_find(struct state state, uint32_t db, struct span key)
 
 /* ---- transactions ---- */
 
-/* An entry without a key, which outlasts the transaction's own. */
+/* It outlasts the transaction. */
 static struct entry *entry_of(struct kv *kv, const struct tx_write *write)
 {
-    const struct entry *source = write->entry;
-    bool is_row = source != nullptr && source->type != TYPE_STRING;
-    const struct span string = source == nullptr ? write->string : is_row ? (struct span){} : entry_string(kv, source);
-    struct entry *entry = kv_store_block(kv, 0, is_row ? ENTRY_ROOT_SIZE : string.size, 0);
+    struct entry *entry = write->kind == TX_WRITE_ENTRY ? kv_detached_copy(kv, write->entry)
+                                                        : kv_detached_string(kv, write->string, write->deadline_ms);
     moving_require_memory(entry != nullptr);
-    entry_field(entry)->at_ms = source != nullptr ? entry_deadline_ms(source) : write->deadline_ms;
-    if (is_row) {
-        const struct items row = entry_items(kv, source);
-        entry_set_type(entry, source->type, source->encoding);
-        entry_set_root(entry, items_copy(&row).root);
-    } else if (string.size > 0) {
-        memcpy(entry_string_bytes(kv, entry), string.data, string.size);
-    }
     return entry;
 }
 
@@ -214,8 +205,8 @@ static void take_late_write(void *context, const struct tx_write *write)
     moving_require_memory(array_reserve(moving_heap(), &side->late_values, &side->late_capacity, id + 1));
     if (id < count)
         free_value(side->late_values[id]);
-    side->late_values[id] =
-        (struct value){settling->kv, write->kind != TX_WRITE_DELETES ? entry_of(settling->kv, write) : nullptr};
+    side->late_values[id] = (struct value){settling->kv,
+                                           write->kind != TX_WRITE_DELETES ? entry_of(settling->kv, write) : nullptr};
 }
 
 void state_drop_late_writes(struct copy_side *side)
@@ -312,7 +303,7 @@ static bool is_flushed(const struct copy *copy, uint32_t db)
 static void compare_database(struct comparing *comparing, uint32_t db)
 {
     const struct state old = comparing->old;
-    if (old.copy == comparing->new.copy && comparing->visitor->flush != nullptr && is_flushed(old.copy, db)) {
+    if (old.copy == comparing->new.copy && comparing->visitor->flush != nullptr &&is_flushed(old.copy, db)) {
         comparing->visitor->flush(comparing->visitor->context, db);
         comparing->old.copy = nullptr;
     }

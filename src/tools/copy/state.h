@@ -47,7 +47,7 @@ struct key_change {
 static inline bool key_change_is_expiry(const struct key_change *change, int64_t point_ms)
 {
     enum { AHEAD_MS = 1000 };
-    return change->new.entry == nullptr && entry_deadline_ms(change->old.entry) <= point_ms + AHEAD_MS;
+    return change->new.entry == nullptr &&entry_deadline_ms(change->old.entry) <= point_ms + AHEAD_MS;
 }
 
 struct change_visitor {

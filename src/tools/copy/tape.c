@@ -259,7 +259,8 @@ bool tape_next(struct tape *tape, struct tape_record *out)
 {
     uint8_t head[ARCHIVE_HEAD_SIZE];
     struct archive_record record;
-    if (tape->at.file > tape->limit.file || (tape->at.file == tape->limit.file && tape->at.offset >= tape->limit.offset))
+    if (tape->at.file > tape->limit.file ||
+        (tape->at.file == tape->limit.file && tape->at.offset >= tape->limit.offset))
         return false;
     if (tape->at.offset >= tape->known_size && !finds_more(tape)) {
         require_recorder(tape);

@@ -1,4 +1,5 @@
-/* lockstep follow: executes a copy of the cluster (copy/copy.h), and gives a receiver the changes from point to point. */
+/* lockstep follow: executes a copy of the cluster (copy/copy.h), and gives a receiver the changes from point to point.
+ */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -198,7 +199,8 @@ static void end(struct following *following)
 /* The recorder of a run that was just killed may hold the lock for a moment. */
 static void take_directory(const char *path)
 {
-    int directory = durable_make_directory(path, PRIVATE_FOLDER_MODE) ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+    int directory = durable_make_directory(path, PRIVATE_FOLDER_MODE) ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+                                                                      : -1;
     if (directory < 0)
         moving_fail("cannot use the directory %s: %s; name another with --data", path, strerror(errno));
     for (int waited_ms = 0; flock(directory, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK; waited_ms += NAP_MS) {
@@ -213,8 +215,9 @@ static void read_target(struct wish *wish, struct source *out)
 {
     const struct lines_wish *lines = &wish->lines;
     bool is_redis = strstr(wish->to, "://") != nullptr && strncmp(wish->to, "etcd", strlen("etcd")) != 0;
-    const char *wrong = is_redis ? source_parse_url(out, wish->to)
-                                 : "takes redis://[[USER][:PASSWORD]@]HOST[:PORT], rediss:// for TLS, or - for lines of JSON";
+    const char *wrong =
+        is_redis ? source_parse_url(out, wish->to)
+                 : "takes redis://[[USER][:PASSWORD]@]HOST[:PORT], rediss:// for TLS, or - for lines of JSON";
     if (wrong != nullptr)
         subcommand_refuse(&cli_follow, "--to %s", wrong);
     if (lines->from != nullptr || lines->prefixes.count > 0 || lines->keep_ns != 0)
@@ -302,12 +305,10 @@ static const struct option options[] = {
     {}};
 
 const struct subcommand cli_follow = {
-    "follow",
-    "keep a Redis equal to a cluster, or print the changes as JSON",
-    run,
-    .options = options,
-    .about = "Copies the cluster's keys and functions, and then passes on their net changes from one restore point to the\n"
-             "next. So the receiver only has states that the cluster has had. It needs the rights of a backup, and takes\n"
-             "the cluster's password from REDISCLI_AUTH. On SIGUSR1 it catches up, compares a Redis with the cluster, says\n"
-             "done, and leaves that Redis to your applications. Ctrl-C and SIGTERM do the same, but so that the next start\n"
-             "goes on."};
+    "follow", "keep a Redis equal to a cluster, or print the changes as JSON", run, .options = options,
+    .about =
+        "Copies the cluster's keys and functions, and then passes on their net changes from one restore point to the\n"
+        "next. So the receiver only has states that the cluster has had. It needs the rights of a backup, and takes\n"
+        "the cluster's password from REDISCLI_AUTH. On SIGUSR1 it catches up, compares a Redis with the cluster, says\n"
+        "done, and leaves that Redis to your applications. Ctrl-C and SIGTERM do the same, but so that the next start\n"
+        "goes on."};

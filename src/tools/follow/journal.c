@@ -32,8 +32,8 @@ enum { SEGMENTS_KEPT = 8 }; /* about so many cover the time for which lines are 
 /* The contents of "position". */
 struct standing {
     uint32_t name;
-    uint64_t last;            /* the serial number of the last line; 0: there is none */
-    uint64_t segment, size;   /* which ends so far into that segment */
+    uint64_t last;          /* the serial number of the last line; 0: there is none */
+    uint64_t segment, size; /* which ends so far into that segment */
     uint64_t filter;
     struct position position;
 };
@@ -228,8 +228,9 @@ void journal_commit(struct journal *journal, struct position position)
     char text[STANDING_SIZE];
     if (journal->last != journal->standing.last)
         sync_segment(journal);
-    journal->standing = (struct standing){journal->standing.name, journal->last, journal->segments[journal->count - 1],
-                                          journal->size,          journal->filter, position};
+    journal->standing =
+        (struct standing){journal->standing.name, journal->last,   journal->segments[journal->count - 1],
+                          journal->size,          journal->filter, position};
     require(journal,
             durable_replace(path_of(journal, 0).text, span_of(text, print_standing(&journal->standing, text)),
                             PRIVATE_FILE_MODE),
@@ -303,8 +304,9 @@ void journal_print_after(struct journal *journal, const char *position)
                     "snapshot",
                     position);
     if (serial + 1 < journal->segments[0])
-        moving_fail("the lines behind %s are older than --keep, and have been deleted; begin again with --from snapshot",
-                    position);
+        moving_fail(
+            "the lines behind %s are older than --keep, and have been deleted; begin again with --from snapshot",
+            position);
     journal->prints = true;
     while (journal->printed_place + 1 < journal->count && journal->segments[journal->printed_place + 1] <= serial + 1)
         journal->printed_place++;

@@ -20,7 +20,7 @@ struct lines {
     const struct lines_wish *wish;
     struct omissions *omissions;
     struct journal *journal;
-    struct time_text time; /* of the point that is being told */
+    struct time_text time;      /* of the point that is being told */
     uint64_t changes, expiries; /* on the way to it; the second are among the first */
     int64_t time_ms;
     struct buffer text;
@@ -118,7 +118,8 @@ static json_t *begin_key(struct lines *lines)
     put(line, "type", json_string_nocheck(types[(entry != nullptr ? entry : change->old.entry)->type]));
     put(line, "change", json_string_nocheck(entry == nullptr ? "delete" : lines->continues ? "update" : "set"));
     if (entry != nullptr)
-        put(line, "expires", entry_deadline_ms(entry) != KV_NEVER ? json_integer(entry_deadline_ms(entry)) : json_null());
+        put(line, "expires",
+            entry_deadline_ms(entry) != KV_NEVER ? json_integer(entry_deadline_ms(entry)) : json_null());
     lines->continues = true;
     return line;
 }
@@ -330,7 +331,9 @@ static uint64_t step(struct receiver *receiver, struct state old, struct state n
     return lines->changes - lines->expiries;
 }
 
-static void do_nothing(struct receiver *, struct state) {}
+static void do_nothing(struct receiver *, struct state)
+{
+}
 
 static void end(struct receiver *, struct state held, bool)
 {
@@ -350,7 +353,8 @@ struct receiver *lines_open(const struct lines_wish *wish, const char *directory
                             struct omissions *omissions)
 {
     struct lines *lines = moving_allocate(sizeof *lines);
-    *lines = (struct lines){{stands_at, do_nothing, begin, step, do_nothing, do_nothing, end}, wish, .omissions = omissions};
+    *lines =
+        (struct lines){{stands_at, do_nothing, begin, step, do_nothing, do_nothing, end}, wish, .omissions = omissions};
     lines->journal = journal_open(directory, filter_of(&wish->prefixes), wish->keep_ns, output);
     if (journal_is_position(wish->from)) {
         journal_print_after(lines->journal, wish->from);

@@ -58,8 +58,9 @@ static void recover(struct target *target, struct state old)
                       compare(target, old, &sight).differences > 0)) {
         if (is_same_run || is_ours)
             target_refuse_writer(target);
-        moving_fail("%s has been restarted or replaced, and has other data now; --replace makes it equal to the cluster",
-                    address_of(target));
+        moving_fail(
+            "%s has been restarted or replaced, and has other data now; --replace makes it equal to the cluster",
+            address_of(target));
     }
     if (is_sent || !is_known)
         target->standing = is_sent && mark.is_point ? AT_NEW : AT_NO_POINT;
@@ -114,7 +115,8 @@ static uint64_t deliver(struct target *target, struct state old, struct state ne
     for (;;) {
         if (target->client == nullptr)
             recover(target, old);
-        bool is_late = target->edited_ms != 0 && clock_monotone_ns() / NS_PER_MS - target->edited_ms > TARGET_NEAR_MS / 2;
+        bool is_late = target->edited_ms != 0 &&
+                       clock_monotone_ns() / NS_PER_MS - target->edited_ms > TARGET_NEAR_MS / 2;
         if (target->standing == AT_NEW && !is_late)
             break;
         target->edited_ms = 0;
@@ -182,7 +184,8 @@ static void take_over(struct target *target, struct state held, bool has_its_mar
     if (is_equal)
         moving_say("%s is taken over as it is", address_of(target));
     else
-        moving_say("%s has been made equal to the cluster; keys written or deleted: %" PRIu64, address_of(target), changes);
+        moving_say("%s has been made equal to the cluster; keys written or deleted: %" PRIu64, address_of(target),
+                   changes);
 }
 
 static void resume(struct receiver *receiver, struct state held)
@@ -247,8 +250,7 @@ static void end(struct receiver *receiver, struct state held, bool leaves)
         if (!target_ask(target, nullptr))
             moving_fail("%s; it was equal to the cluster, and may still have the key " TARGET_MARK, target->why);
     }
-    moving_say("done: %s equals the cluster as of %s%s", address_of(target),
-               time_text(state_time_ns(held)).text,
+    moving_say("done: %s equals the cluster as of %s%s", address_of(target), time_text(state_time_ns(held)).text,
                leaves ? "" : ". It keeps the key " TARGET_MARK ", so that the next start goes on from there");
 }
 
@@ -256,11 +258,13 @@ struct receiver *target_open(const struct source *server, bool replaces, struct 
 {
     struct target *target = moving_allocate(sizeof *target);
     uint64_t drawn[2];
-    *target = (struct target){{stands_at, resume, begin, step, look, verify, end}, server, omissions, replaces, .db = -1};
+    *target =
+        (struct target){{stands_at, resume, begin, step, look, verify, end}, server, omissions, replaces, .db = -1};
     intern_init(&target->writing_commands, moving_heap());
     if (getentropy(drawn, sizeof drawn) != 0)
         moving_fail("the system has no random numbers");
-    (void)snprintf(target->placeholder, sizeof target->placeholder, "lockstep:%016" PRIx64 "%016" PRIx64, drawn[0], drawn[1]);
+    (void)snprintf(target->placeholder, sizeof target->placeholder, "lockstep:%016" PRIx64 "%016" PRIx64, drawn[0],
+                   drawn[1]);
     target_connect(target, &target->known);
     return &target->receiver;
 }

@@ -99,7 +99,8 @@ static bool add_dumped(void *context, const struct rdb_part *part)
 /* 0 for a key that is absent, or about to be. */
 static uint64_t finish(const struct digest *digest, int64_t deadline_ms)
 {
-    return digest->parts == 0 || deadline_ms <= digest->horizon_ms ? 0 : hash_mix(digest->sum, (uint64_t)deadline_ms) | 1;
+    return digest->parts == 0 || deadline_ms <= digest->horizon_ms ? 0
+                                                                   : hash_mix(digest->sum, (uint64_t)deadline_ms) | 1;
 }
 
 static uint64_t digest_of_value(struct value value, int64_t horizon_ms)
@@ -170,7 +171,10 @@ static const char *read_difference(struct target *target, const struct key_chang
     int64_t horizon_ms = target_now_ms(target) + EXPIRING_MS;
     uint64_t theirs = digest_of_dump(&dump, &deadline, horizon_ms), ours = digest_of_value(change->new, horizon_ms);
     resp_value_free(&dump);
-    return theirs == ours ? nullptr : theirs == 0 ? "is only in the cluster" : ours == 0 ? "is only in the target" : "differs";
+    return theirs == ours ? nullptr
+           : theirs == 0  ? "is only in the cluster"
+           : ours == 0    ? "is only in the target"
+                          : "differs";
 }
 
 /* Its keys are of one database. */

@@ -10,7 +10,7 @@
 #include "tools/follow/target.h"
 
 enum { RUN_ID_SIZE = 41, MARK_SIZE = 160 };
-enum { TARGET_NEAR_MS = 60 * 1000 }; /* that edits may take to be executed */
+enum { TARGET_NEAR_MS = 60 * 1000 };                          /* that edits may take to be executed */
 #define TARGET_FIELD_DEADLINE_MS_MAX ((INT64_C(1) << 46) - 1) /* the latest that HPEXPIREAT takes in Redis */
 
 /* What the target says of itself. */

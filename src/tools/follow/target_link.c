@@ -31,7 +31,8 @@ bool target_send(struct target *target, struct requests *requests)
 {
     int status = OK;
     if (target->client != nullptr) {
-        moving_require_memory(resp_client_append_bytes(target->client, requests->bytes.data, requests->bytes.size) == OK);
+        moving_require_memory(resp_client_append_bytes(target->client, requests->bytes.data, requests->bytes.size) ==
+                              OK);
         status = resp_client_flush(target->client);
     }
     requests_clear(requests);
@@ -117,7 +118,8 @@ bool target_look(struct target *target, struct sight *out)
         (void)snprintf(out->mark, sizeof out->mark, "%s", mark.items->text);
     (void)snprintf(out->run, sizeof out->run, "%.*s", (int)strcspn(figure(&info, "\nrun_id:"), " \r"),
                    figure(&info, "\nrun_id:"));
-    out->is_empty = *figure(&info, ":keys=") == '\0' && strtol(figure(&info, "\nnumber_of_libraries:"), nullptr, 10) == 0;
+    out->is_empty = *figure(&info, ":keys=") == '\0' &&
+                    strtol(figure(&info, "\nnumber_of_libraries:"), nullptr, 10) == 0;
     int64_t now_ms = strtoll(figure(&info, "\nserver_time_usec:"), nullptr, 10) / 1000;
     target->clock_ahead_ms = (now_ms != 0 ? now_ms : clock_wall_ns() / NS_PER_MS) - clock_monotone_ns() / NS_PER_MS;
     resp_value_free(&mark);
@@ -157,7 +159,8 @@ static void learn_kind(struct target *target)
     if (!target_ask(target, &info))
         return;
     long redis = version_of(&info, "\nredis_version:"), valkey = version_of(&info, "\nvalkey_version:");
-    const char *misfit = *figure(&info, "\nlockstep_version:") != '\0' ? "is lockstep; between clusters, use a standby site"
+    const char *misfit = *figure(&info, "\nlockstep_version:") != '\0'
+                             ? "is lockstep; between clusters, use a standby site"
                          : *figure(&info, "_mode:sentinel") != '\0'    ? "is a sentinel; name its master"
                          : *figure(&info, "\ncluster_enabled:") == '1' ? "is a node of a Redis Cluster, which cannot "
                                                                          "take the changes of one moment together"

@@ -208,8 +208,8 @@ static int run(int argc, char **argv)
     rdb_write_unsigned(writer, exporting.checksum, 8);
     drain(&exporting.out);
     close_draft(&exporting);
-    moving_say("done: %s; keys: %" PRIu64 "; the state of %s", exporting.path, exporting.keys,
-               time_text(state_time_ns(state)).text);
+    moving_say("it has the state of %s", time_text(state_time_ns(state)).text);
+    moving_say("done: %s; keys: %" PRIu64, exporting.path, exporting.keys);
     return CLI_OK;
 }
 

@@ -27,7 +27,8 @@ bool export_holds(enum export_target target, const struct key_change *change, st
         omit(omissions, change->key, "has fields that expire, which Redis 7.0 cannot load",
              "HPERSIST them, or say --for valkey or --for redis8");
     else if (target != FOR_REDIS_8 && value.entry->type == TYPE_STREAM && rdb_stream_tag(&row) == RDB_STREAM_5)
-        omit(omissions, change->key, "is a stream that has used XNACK, XCFGSET or IDMP, whose state only Redis 8.8 can load",
+        omit(omissions, change->key,
+             "is a stream that has used XNACK, XCFGSET or IDMP, whose state only Redis 8.8 can load",
              "say --for redis8");
     else
         return true;
@@ -115,7 +116,8 @@ void export_value(struct export_writer *writer, struct span key, struct value va
                                              [TYPE_HASH] = RDB_HASH};
     const struct items row = entry_items_view(value.kv, value.entry);
     int64_t earliest_ms = first_field_deadline_ms(value);
-    struct writing writing = {writer, tags[value.entry->type], .earliest_ms = earlier(earliest_ms, REDIS_FIELD_DEADLINE_MS_MAX)};
+    struct writing writing = {writer, tags[value.entry->type],
+                              .earliest_ms = earlier(earliest_ms, REDIS_FIELD_DEADLINE_MS_MAX)};
     if (value.entry->type == TYPE_STREAM)
         writing.tag = rdb_stream_tag(&row);
     if (earliest_ms != KV_NEVER)
@@ -128,7 +130,8 @@ void export_value(struct export_writer *writer, struct span key, struct value va
     }
     if (writing.tag == RDB_HASH_DELAYS)
         rdb_write_unsigned(&writer->rdb, (uint64_t)writing.earliest_ms, 8);
-    rdb_write_length(&writer->rdb, value.entry->type == TYPE_STRING ? entry_value_size(value.entry) : value_length(value));
+    rdb_write_length(&writer->rdb,
+                     value.entry->type == TYPE_STRING ? entry_value_size(value.entry) : value_length(value));
     (void)value_edits((struct value){}, value, write_part, &writing);
     if (writing.lowered > 0)
         moving_warn("fields of %s expire later than Redis can hold, and get its latest deadline, in the year 10889 "

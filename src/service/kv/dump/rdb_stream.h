@@ -23,8 +23,8 @@ unsigned rdb_stream_tag(const struct items *row);
 /* Leaves out the iids that have expired by `now_ms`. It gives up once the buffer holds more than `size_max` bytes. */
 void rdb_write_stream(struct rdb_writer *writer, const struct items *row, unsigned tag, int64_t now_ms,
                       size_t size_max);
-/* Its parts, for who writes a stream in pieces. The first takes the entries of one node from the walk, and returns false
- * at its end. `for_7` is as for rdb_packer_begin. The last includes the producers. */
+/* Its parts, for who writes a stream in pieces. The first takes the entries of one node from the walk, and returns
+ * false at its end. `for_7` is as for rdb_packer_begin. The last includes the producers. */
 bool rdb_write_stream_node(struct rdb_writer *writer, bool for_7, struct stream_walk *walk);
 void rdb_write_stream_head(struct rdb_writer *writer, const struct items *row, unsigned tag);
 void rdb_write_stream_groups(struct rdb_writer *writer, const struct items *row, unsigned tag, int64_t now_ms);

@@ -13,7 +13,7 @@ struct frontier {
     struct place {
         const struct item_node *node; /* NULL: it has turned out to be shared */
         uint64_t rank;
-    } *places;
+    } * places;
     uint32_t count, capacity;
     unsigned height;
 };

@@ -133,6 +133,12 @@ void kv_database_swap(struct kv *kv, uint32_t one, uint32_t other);
 /* Frees about so many bytes of what has no user. */
 void kv_collect(struct kv *kv, uint64_t bytes);
 
+/* --- kv_detached.c: a value with its deadline, in an entry without a key that is entered nowhere. entry_free ends it.
+ * NULL: no room. --- */
+
+struct entry *kv_detached_string(struct kv *kv, struct span string, int64_t deadline_ms);
+struct entry *kv_detached_copy(struct kv *kv, const struct entry *source);
+
 /* --- kv_compact.c --- */
 
 /* Between deliveries: does a bounded piece, if the heap needs it. True: there is more to do. */
