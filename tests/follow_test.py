@@ -117,6 +117,40 @@ class ToRedis(WithFollow):
         self.redis.end()
         run.fails("has not served for 2 s")
 
+    def restart(self, program=None, *options):
+        self.theirs("SAVE")
+        self.redis.end()
+        command = [program or self.redis.process.args[0], *self.redis.process.args[1:], *options]
+        self.redis.process = subprocess.Popen(command, stdout=subprocess.DEVNULL)
+        until("Redis serves", self.redis.serves)
+
+    def test_a_newer_target_gets_what_was_left_out_and_a_restart_hides_no_writer(self):
+        self.ours.lines(["HSET h a 1 b 2", f"HPEXPIREAT h {LATER_MS} FIELDS 1 b"])
+        run = self.to_redis("--skip-unsupported").says("following.")
+        self.restart(conda_program("redis", "redis-server"))
+        until("the hash arrives", lambda: self.theirs("HLEN h") == 2 or run.check())
+        run.process.send_signal(signal.SIGSTOP)
+        self.theirs("SET foreign 1")
+        self.restart()
+        run.process.send_signal(signal.SIGCONT)
+        run.fails("somebody else")
+
+    def test_a_target_that_drops_each_connection_is_given_up(self):
+        self.restart(conda_program("redis", "redis-server"), "--client-query-buffer-limit", "1mb")
+        run = self.to_redis("--patience", "1").says("following.")
+        self.ours("MSET", *(word for number in range(20) for word in (number, bytes(100_000))))
+        run.fails("client-query-buffer-limit")
+
+    def test_scattered_removals_cost_the_target_one_pass(self):
+        self.ours("RPUSH list", *("gone" if number % 2000 == 999 else number for number in range(100_000)))
+        self.ours.lines([*(f"XADD s {number} f v" for number in range(1, 6)), "XGROUP CREATE s g 0",
+                         "XREADGROUP GROUP g c STREAMS s >", "XACK s g 2 3"])
+        run = self.to_redis().says("following.")
+        self.ours.lines(["MULTI", "LREM list 0 gone", "LINSERT list AFTER 50000 new", "LPOP list", "RPOP list",
+                         "XTRIM s MAXLEN 1 ACKED", "EXEC"])
+        run.ends()
+        self.assertIn(b"cmdstat_lrem:calls=1,", self.theirs("INFO commandstats"))
+
     def test_queues_and_locks_are_refused_by_name_or_left_out(self):
         self.ours.lines(["QUEUE.PUT jobs one", "SET kept 1"])
         self.to_redis().fails('"jobs" is a queue')
@@ -148,6 +182,7 @@ class ToRedis(WithFollow):
         for words, saying in [([], "say where"), (["--to", "127.0.0.1:1"], "takes redis://"),
                               (["--to", "-", "--from", "yesterday"], "--from takes"),
                               (["--to", self.redis.url, "--prefix", "a"], "options of --to -"),
+                              (["--to", "-", "--data", self.cluster.folder], "has other files"),
                               (["--to", f"redis://127.0.0.1:{self.port}"], "is lockstep")]:
             said = subprocess.run([PROGRAM, "follow", *words], cwd=self.folder, capture_output=True, text=True)
             self.assertIn(saying, said.stderr)
@@ -228,6 +263,17 @@ class ToLines(WithFollow):
         self.lines_of(run, "SET order:2 c")
         self.has_all()
         run.ends()
+
+    def test_what_has_stopped_it_does_not_once_it_is_gone(self):
+        self.ours("GROUP.CREATE orders PROTOCOL raft PREFIX order:")
+        self.addCleanup(self.ours, "GROUP.DROP orders")
+        run = self.to_lines().says("following.")
+        self.ours("QUEUE.PUT jobs one")
+        run.fails('"jobs" is a queue')
+        self.to_lines("--from", self.reader.position).fails('"jobs" is a queue')
+        self.ours.lines(["DEL jobs", "SET order:1 a"])
+        self.to_lines("--from", self.reader.position).says("following.").ends()
+        self.has_all()
 
 
 class Export(WithFollow):

@@ -1,10 +1,12 @@
 #!/usr/bin/python3
 # test: long unsanitized after=upgrade_test_build timeout=900
+# test: extra unsanitized after=upgrade_test_build timeout=900 --repair
 """A cluster of release 1.0 is upgraded node by node, and outgrows its memory. Then each way of copying its data is
 taken, and no node or tool may use more memory than the container has."""
 import argparse
 import contextlib
 import glob
+import json
 import os
 import subprocess
 import tempfile
@@ -138,6 +140,25 @@ class Story:
             self.tool("import", self.path("dump.rdb"), "-p", port)
             self.check(port, pid)
 
+    def repair_shard(self):
+        def shards():
+            return json.loads(subprocess.check_output([PROGRAM, "shard", "list", "-o", "json", "-p", str(self.port)]))
+
+        self.tool("shard", "split", "--into", 2, "-p", self.port)
+        self.tool("shard", "set", "copies", 2, "-p", self.port)
+        until("each shard has two copies",
+              lambda: all(len(each["members"]) == 2 and each["state"] == "ok" for each in shards()), PATIENCE_S)
+        self.tool("shard", "pause", "-p", self.port)
+        lost = self.cluster.nodes[max(shards()[0]["members"]) - 1]
+        names = [each["name"] for each in shards() if lost.number in each["members"]]
+        lost.kill()
+        until("they have no leader", lambda: [each["name"] for each in shards() if each["state"] == "leaderless"] == names)
+        for name in names:
+            self.tool("shard", "repair", name, "--accept-loss", name, "-p", self.port)
+        for node in self.cluster.nodes:
+            if node is not lost:
+                self.check(node.port, node.process.pid)
+
     def follow(self):
         """Each value changes while the tool holds the former state, and while a backup follows too."""
         def take(line):
@@ -167,6 +188,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--memory", type=int, default=128, help="of each process, in MiB (128)")
     parser.add_argument("--times", type=float, default=1.1, help="that the data is as large as that (1.1)")
+    parser.add_argument("--repair", action="store_true", help="split it and repair a shard, in place of the other ways")
     options, old = parser.parse_args(), build_release()
     pretend_container(options.memory * MIB)
     with tempfile.TemporaryDirectory(prefix="lockstep-outgrown-") as folder:
@@ -177,6 +199,9 @@ def main():
             story = Story(cluster, options.memory * MIB)
             story.upgrade()
             story.write(options.times * story.memory)
+            if options.repair:
+                story.repair_shard()
+                return
             for step in story.scrub_damage, story.lose_disk, story.promote_standby, story.restore:
                 story.say(step.__name__)
                 step()

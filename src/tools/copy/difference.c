@@ -10,7 +10,9 @@
 
 enum { BODY_BYTES_MAX = 1 << 20 }; /* of one group */
 enum { PATCHED_BYTES_MIN = 64 << 10, PATCH_STEP_BYTES = 64, PIECE_BYTES = 1 << 20 };
-enum { MIDDLE_ELEMENTS_MAX = 256 }; /* that are inserted into a list singly, since each may cost its length */
+/* In the middle of a list, an insertion may cost Redis the list's length, and any other edit a part of that. So beyond
+ * so many, or so large a part of the list, its rest is written anew. */
+enum { MIDDLE_INSERTIONS_MAX = 256, MIDDLE_EDITS_MIN = 1024, MIDDLE_PARTS = 16 };
 
 bool value_relieve(struct value value)
 {
@@ -222,13 +224,17 @@ static bool close_gap(struct editing *editing, struct gap gap)
 static bool list_edits(struct editing *editing)
 {
     struct gap gap = {};
+    uint64_t insertions = 0, edits = 0;
     for (uint32_t i = 0; i <= editing->runs.count; i++) {
         const struct shared_run run = i < editing->runs.count
                                           ? editing->runs.list[i]
                                           : (struct shared_run){editing->old.count, editing->new.count, 0};
         gap = narrowed(editing, (struct gap){gap.old, run.one, gap.new, run.other});
-        if (gap.new > 0 && beyond(gap.new_end - gap.new, gap.old_end - gap.old) > MIDDLE_ELEMENTS_MAX &&
-            gap.old_end < editing->old.count)
+        if (gap.new > 0 && gap.old_end < editing->old.count) {
+            insertions += beyond(gap.new_end - gap.new, gap.old_end - gap.old);
+            edits += gap.old_end - gap.old;
+        }
+        if (insertions > MIDDLE_INSERTIONS_MAX || edits > MIDDLE_EDITS_MIN + editing->old.count / MIDDLE_PARTS)
             return close_gap(editing, (struct gap){gap.old, editing->old.count, gap.new, editing->new.count});
         if (!close_gap(editing, gap))
             return false;

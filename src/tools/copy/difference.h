@@ -3,7 +3,7 @@
  *
  *   PART_STRING    the bytes `name` are written at `at`
  *   PART_ELEMENT   a list of `length` gets the element `name` at `at`, before the element `value` unless that is its
- *                  end. Or it `replaces` the element there, or `removes` `count` from there on
+ *                  end. Or it `replaces` the element there, or `removes` `count` from there on. Places never descend
  *   PART_MEMBER, PART_SCORED, PART_FIELD     the member or field is set, or removed
  *   PART_ENTRY     the entry is added, or removed. With a `count`, those before it are removed too, and `length` stay
  *   PART_HEAD      the stream's counters are set

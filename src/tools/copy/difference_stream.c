@@ -62,8 +62,8 @@ static bool has_its_entry(struct editing *editing, const struct item *, const st
 
 static bool is_appended(struct editing *editing, const struct item *old, const struct item *new)
 {
-    if (new == nullptr)
-        return true;
+    if (new == nullptr) /* XDEL raises that id, which a trim need not have done */
+        return !stream_id_less(kv_stream_head(&editing->new.row).deleted_max, key_id_at(old->key, 1));
     editing->added++;
     return old == nullptr && stream_id_less(kv_stream_head(&editing->old.row).last, key_id_at(new->key, 1));
 }

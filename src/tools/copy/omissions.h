@@ -9,6 +9,8 @@
 struct omissions {
     bool are_allowed;
     struct intern told;
+    bool defers;       /* a refusal does not end the process, */
+    char refusal[640]; /* but the first one is written here */
 };
 
 #define OMISSIONS_OPTION(type, what)                                                                                   \

@@ -101,8 +101,12 @@ static bool is_full(const struct recording *recording)
     for (uint32_t i = 0; i < saved->group_count; i++)
         states += saved->groups[i].state_size;
     uint64_t first = larger(recording->first_size, states);
-    return recording->saving->lack_count == 0 && recording->saving->pointless == 0 &&
-           saved->size > first + larger(first, growth_bytes_min());
+    bool has_points = recording->saving->lack_count == 0 && recording->saving->pointless == 0;
+    if (!has_points && saved->size > 2 * (first + larger(first, GROWTH_BYTES_MIN)))
+        moving_fail("the cluster has had no restore point for so long that %s has grown too large. See `lockstep "
+                    "doctor`, and start again when the cluster is whole",
+                    recording->path.text);
+    return has_points && saved->size > first + larger(first, growth_bytes_min());
 }
 
 /* False if it had to wait for the reader, so that the nodes may have dropped their logs. */

@@ -1,9 +1,11 @@
 /* lockstep follow: executes a copy of the cluster (copy/copy.h), and gives a receiver the changes from point to point.
  */
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <sys/file.h>
 #include <unistd.h>
 #include <uv.h>
@@ -38,7 +40,7 @@ struct following {
     struct tape *tape;
     struct copy *copy;
     struct copy *former; /* which has the receiver's state, until the copy that follows it has come as far */
-    bool seeks, is_fed;
+    bool seeks, is_fed, has_begun;
     struct position sought;
     uint32_t first_file;
     uint64_t changes; /* since the last report */
@@ -81,11 +83,25 @@ static bool is_earlier(struct state one, struct state other)
     return state_position(one).index < state_position(other).index && state_time_ns(one) <= state_time_ns(other);
 }
 
-static void feed(struct following *following)
+/* What has stopped an earlier run may be gone by now. So on the way to the present, such points are passed over. */
+static bool is_refused(struct following *following, struct state old, struct state new)
+{
+    struct omissions *omissions = &following->wish->omissions;
+    omissions->refusal[0] = '\0';
+    omissions->defers = true;
+    omissions_check(omissions, new);
+    if (omissions->refusal[0] == '\0' && !omissions->are_allowed)
+        following->receiver->check(following->receiver, old, new);
+    omissions->defers = false;
+    return omissions->refusal[0] != '\0';
+}
+
+/* False: the receiver stays where it is. */
+static bool feed(struct following *following)
 {
     const struct state old = held_of(following), new = copy_live(following->copy);
-    if (is_earlier(new, old))
-        return;
+    if (is_earlier(new, old) || (!following->has_begun && is_refused(following, old, new)))
+        return false;
     uint32_t first_file = copy_first_file(following->copy);
     omissions_check(&following->wish->omissions, new);
     following->changes += following->receiver->step(following->receiver, old, new, first_file > following->first_file);
@@ -94,6 +110,7 @@ static void feed(struct following *following)
     if (following->former != nullptr)
         copy_free(following->former);
     following->former = nullptr;
+    return true;
 }
 
 /* False: it has come to the end of the tape. */
@@ -104,9 +121,8 @@ static bool take_step(struct following *following)
         begin_new_copy(following);
     if (step != COPY_AT_POINT)
         return step != COPY_WAITS;
-    if (following->is_fed)
-        feed(following);
-    copy_hold(following->copy);
+    if (!following->is_fed || feed(following))
+        copy_hold(following->copy);
     if (following->seeks && position_equal(state_position(held_of(following)), following->sought)) {
         following->receiver->resume(following->receiver, held_of(following));
         following->seeks = false;
@@ -152,10 +168,12 @@ static void follow(struct following *following)
     tape_sync(following->tape);
     following->seeks = receiver->stands_at(receiver, tape_cluster(following->tape), &following->sought);
     catch_up(following);
+    if (following->wish->omissions.refusal[0] != '\0')
+        moving_fail("%s", following->wish->omissions.refusal);
     omissions_check(&following->wish->omissions, held_of(following));
     receiver->begin(receiver, held_of(following), following->is_fed);
     following->seeks = false;
-    following->is_fed = true;
+    following->is_fed = following->has_begun = true;
     following->changes = 0;
     await_signal(SIGINT);
     await_signal(SIGTERM);
@@ -196,6 +214,28 @@ static void end(struct following *following)
 
 /* ---- the command line ---- */
 
+#define STAMP "lockstep-follow"
+
+static int is_foreign(const struct dirent *entry)
+{
+    return strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
+           strcmp(entry->d_name, "lost+found") != 0;
+}
+
+/* It deletes and replaces files there, so the directory must be its own. */
+static void stamp_directory(int directory, const char *path)
+{
+    struct dirent **entries;
+    if (faccessat(directory, STAMP, F_OK, 0) == 0)
+        return;
+    if (scandir(path, &entries, is_foreign, nullptr) != 0)
+        moving_fail("the directory %s has other files, or cannot be read; name a new one with --data", path);
+    free(entries);
+    int stamp = private_open(directory, STAMP, O_WRONLY | O_CREAT);
+    if (stamp < 0 || close(stamp) != 0 || !durable_sync_directory(directory))
+        moving_fail("cannot write to the directory %s: %s; name another with --data", path, strerror(errno));
+}
+
 /* The recorder of a run that was just killed may hold the lock for a moment. */
 static void take_directory(const char *path)
 {
@@ -208,6 +248,7 @@ static void take_directory(const char *path)
             moving_fail("another process uses the directory %s; name another with --data", path);
         uv_sleep(NAP_MS);
     }
+    stamp_directory(directory, path);
     scratch_set_directory(path);
 }
 

@@ -239,14 +239,20 @@ static bool is_queue(struct value value)
     return value.entry != nullptr && value.entry->type == TYPE_QUEUE;
 }
 
+static void check_key(void *context, const struct key_change *change)
+{
+    const struct lines *lines = context;
+    if (is_queue(change->new) && is_wanted(&lines->wish->prefixes, change->key))
+        omit(lines->omissions, change->key, "is a queue, for which there are no lines", "name other keys with --prefix");
+}
+
 static void take_key(void *context, const struct key_change *given)
 {
     struct lines *lines = context;
     struct key_change change = *given;
     if (!is_wanted(&lines->wish->prefixes, change.key))
         return;
-    if (is_queue(change.new))
-        omit(lines->omissions, change.key, "is a queue, for which there are no lines", "name other keys with --prefix");
+    check_key(lines, given);
     change.old = is_queue(change.old) ? (struct value){} : change.old;
     change.new = is_queue(change.new) ? (struct value){} : change.new;
     if (change.old.entry == nullptr && change.new.entry == nullptr)
@@ -321,6 +327,11 @@ static void begin(struct receiver *receiver, struct state held, bool is_fed)
     end_point(lines, held, true);
 }
 
+static void check(struct receiver *receiver, struct state old, struct state new)
+{
+    state_changes(old, new, &(struct change_visitor){nullptr, check_key, receiver, "checking"});
+}
+
 static uint64_t step(struct receiver *receiver, struct state old, struct state new, bool must_note)
 {
     struct lines *lines = (struct lines *)receiver;
@@ -354,7 +365,7 @@ struct receiver *lines_open(const struct lines_wish *wish, const char *directory
 {
     struct lines *lines = moving_allocate(sizeof *lines);
     *lines =
-        (struct lines){{stands_at, do_nothing, begin, step, do_nothing, do_nothing, end}, wish, .omissions = omissions};
+        (struct lines){{stands_at, do_nothing, begin, check, step, do_nothing, do_nothing, end}, wish, .omissions = omissions};
     lines->journal = journal_open(directory, filter_of(&wish->prefixes), wish->keep_ns, output);
     if (journal_is_position(wish->from)) {
         journal_print_after(lines->journal, wish->from);

@@ -13,6 +13,8 @@ struct receiver {
     void (*resume)(struct receiver *receiver, struct state held);
     /* Once, with the first state that has all that was acknowledged before the start. */
     void (*begin)(struct receiver *receiver, struct state held, bool is_fed);
+    /* Only refuses or omits what `step` would. */
+    void (*check)(struct receiver *receiver, struct state old, struct state new);
     /* Returns how many keys have changed, without those that have expired. With `must_note` it remembers the point
      * durably even if none has. */
     uint64_t (*step)(struct receiver *receiver, struct state old, struct state new, bool must_note);

@@ -12,12 +12,6 @@ static const char *address_of(const struct target *target)
 
 /* ---- whose data it is ---- */
 
-/* Has nothing been written since its mark, as far as its present run goes? */
-static bool is_untouched(const struct sight *sight, const struct mark *mark)
-{
-    return sight->writes == (strcmp(sight->run, mark->run) == 0 ? mark->writes : 0);
-}
-
 static void trust(struct target *target, const struct sight *sight)
 {
     struct mark mark;
@@ -37,33 +31,41 @@ static struct comparison compare(struct target *target, struct state state, stru
         result = target_compare(target, state, false);
     } while (target->client == nullptr);
     target->known = known;
+    target->breaks = 0;
     return result;
 }
 
-/* After the connection has failed, or the target was not as it was left. `old` is the last state that it was given. */
-static void recover(struct target *target, struct state old)
+static bool is_same_kind(struct target_kind one, struct target_kind other)
 {
-    const struct sight *known = &target->known;
+    return one.databases == other.databases && one.holds_field_deadlines == other.holds_field_deadlines &&
+           one.holds_new_streams == other.holds_new_streams;
+}
+
+/* After the connection has failed, or the target was not as it was left, on the way between those states. A target that
+ * has been restarted may have been written to before that, so it is compared if its mark says what it should have. */
+static void recover(struct target *target, struct state old, struct state new)
+{
+    const struct sight known = target->known;
+    const struct target_kind kind = target->kind;
     struct sight sight;
     struct mark mark;
     target_connect(target, &sight);
-    bool is_known = strcmp(sight.mark, known->mark) == 0, is_same_run = strcmp(sight.run, known->run) == 0;
+    bool is_same_run = strcmp(sight.run, known.run) == 0, is_ours = target_read_mark(target, sight.mark, &mark);
+    bool is_known = strcmp(sight.mark, known.mark) == 0 && (is_same_run || is_ours);
     bool is_sent = target->sent[0] != '\0' && strcmp(sight.mark, target->sent) == 0;
-    bool is_ours = target_read_mark(target, sight.mark, &mark);
     if (is_same_run && is_ours && !is_known && !is_sent)
         moving_fail("another `lockstep follow` writes to %s", address_of(target));
-    bool is_clean = is_same_run ? sight.writes == (is_sent ? mark.writes : known->writes)
-                                : sight.writes == 0 && (is_ours || sight.is_empty);
-    if (!is_clean && (!is_known || target->standing != AT_OLD || (is_same_run && sight.writes > known->writes) ||
-                      compare(target, old, &sight).differences > 0)) {
-        if (is_same_run || is_ours)
-            target_refuse_writer(target);
-        moving_fail(
-            "%s has been restarted or replaced, and has other data now; --replace makes it equal to the cluster",
-            address_of(target));
-    }
-    if (is_sent || !is_known)
-        target->standing = is_sent && mark.is_point ? AT_NEW : AT_NO_POINT;
+    if (is_sent || !is_known || !is_same_kind(kind, target->kind))
+        target->standing = is_sent && mark.is_point && is_same_kind(kind, target->kind) ? AT_NEW : AT_NO_POINT;
+    uint64_t writes = !is_same_run ? 0 : is_sent ? mark.writes : known.writes;
+    bool is_counted = sight.writes == writes;
+    if (target->standing != AT_NO_POINT && !(is_same_run && sight.writes >= writes))
+        is_counted = compare(target, target->standing == AT_NEW ? new : old, &sight).differences == 0;
+    if (!is_counted && (is_same_run || is_ours))
+        target_refuse_writer(target);
+    if (!is_counted || (!is_same_run && !is_ours && !sight.is_empty))
+        moving_fail("%s has been restarted or replaced, and has other data now; --replace makes it equal to the cluster",
+                    address_of(target));
     if (!is_sent && !is_known)
         moving_note("%s has lost some of its data in a restart; making it equal again", address_of(target));
     trust(target, &sight);
@@ -89,7 +91,7 @@ static void take_key(void *context, const struct key_change *change)
 static void take_flush(void *context, uint32_t db)
 {
     struct stepping *stepping = context;
-    if (db >= stepping->target->databases)
+    if (db >= stepping->target->kind.databases)
         return;
     target_select(stepping->target, db);
     requests_add(&stepping->target->writes, "FLUSHDB ASYNC");
@@ -114,7 +116,7 @@ static uint64_t deliver(struct target *target, struct state old, struct state ne
     uint64_t changes = 0;
     for (;;) {
         if (target->client == nullptr)
-            recover(target, old);
+            recover(target, old, new);
         bool is_late = target->edited_ms != 0 &&
                        clock_monotone_ns() / NS_PER_MS - target->edited_ms > TARGET_NEAR_MS / 2;
         if (target->standing == AT_NEW && !is_late)
@@ -127,7 +129,7 @@ static uint64_t deliver(struct target *target, struct state old, struct state ne
         target_commit(target, &position);
     }
     target->standing = AT_OLD;
-    target->edited_ms = 0;
+    target->edited_ms = target->breaks = 0;
     return changes;
 }
 
@@ -158,8 +160,8 @@ static bool stands_at(struct receiver *receiver, uint64_t cluster, struct positi
 static bool is_vouched_for(const struct target *target, const struct sight *sight)
 {
     struct mark mark;
-    return target_read_mark(target, sight->mark, &mark) && is_untouched(sight, &mark) &&
-           (strcmp(sight->run, mark.run) == 0 || !mark.is_point);
+    return target_read_mark(target, sight->mark, &mark) && strcmp(sight->run, mark.run) == 0 &&
+           sight->writes == mark.writes;
 }
 
 /* Takes the target over if it has that state. Else it must be one that may be changed. */
@@ -198,13 +200,18 @@ static void check_key(void *target, const struct key_change *change)
     (void)target_fit(target, change, true);
 }
 
+static void check(struct receiver *receiver, struct state old, struct state new)
+{
+    check_lock((struct target *)receiver, new);
+    state_changes(old, new, &(struct change_visitor){nullptr, check_key, receiver, "checking"});
+}
+
 static void begin(struct receiver *receiver, struct state held, bool is_fed)
 {
     struct target *target = (struct target *)receiver;
     if (is_fed)
         return;
-    check_lock(target, held);
-    state_changes((struct state){}, held, &(struct change_visitor){nullptr, check_key, target, "checking"});
+    check(receiver, (struct state){}, held);
     take_over(target, held, false);
 }
 
@@ -233,7 +240,7 @@ static void verify(struct receiver *receiver, struct state held)
     do { /* a restart meanwhile may have cost it data */
         look(receiver, held);
         before = target->known;
-        found = target_compare(target, held, false);
+        found = compare(target, held, &(struct sight){});
         look(receiver, held);
     } while (strcmp(before.mark, target->known.mark) != 0);
     if (found.differences > 0)
@@ -259,7 +266,7 @@ struct receiver *target_open(const struct source *server, bool replaces, struct 
     struct target *target = moving_allocate(sizeof *target);
     uint64_t drawn[2];
     *target =
-        (struct target){{stands_at, resume, begin, step, look, verify, end}, server, omissions, replaces, .db = -1};
+        (struct target){{stands_at, resume, begin, check, step, look, verify, end}, server, omissions, replaces, .db = -1};
     intern_init(&target->writing_commands, moving_heap());
     if (getentropy(drawn, sizeof drawn) != 0)
         moving_fail("the system has no random numbers");

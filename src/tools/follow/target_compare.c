@@ -288,7 +288,7 @@ static void compare_libraries(struct comparing *comparing)
 struct comparison target_compare(struct target *target, struct state state, bool mends)
 {
     struct comparing comparing = {target, state, mends, .is_empty = target->known.is_empty};
-    for (uint32_t db = 0; db < target->databases && !comparing.is_empty; db++)
+    for (uint32_t db = 0; db < target->kind.databases && !comparing.is_empty; db++)
         scan_database(&comparing, db);
     state_changes((struct state){}, state,
                   &(struct change_visitor){nullptr, take_own_key, &comparing, mends ? "copying" : "comparing"});

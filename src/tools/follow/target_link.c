@@ -19,10 +19,13 @@ static const char *address_of(const struct target *target)
 
 void target_break(struct target *target, const char *why)
 {
-    if (target->client != nullptr)
-        (void)snprintf(target->why, sizeof target->why, "%s: %s", address_of(target), why);
+    if (target->client == nullptr)
+        return;
+    (void)snprintf(target->why, sizeof target->why, "%s: %s", address_of(target), why);
     resp_client_close(target->client);
     target->client = nullptr;
+    if (target->breaks++ == 0)
+        target->broken_ns = clock_monotone_ns();
 }
 
 /* ---- questions ---- */
@@ -169,8 +172,8 @@ static void learn_kind(struct target *target)
                                                                        : nullptr;
     if (misfit != nullptr)
         moving_fail("%s %s", address_of(target), misfit);
-    target->holds_field_deadlines = valkey != 0 ? valkey >= 900 : redis >= 704;
-    target->holds_new_streams = valkey == 0 && redis >= 808;
+    target->kind.holds_field_deadlines = valkey != 0 ? valkey >= 900 : redis >= 704;
+    target->kind.holds_new_streams = valkey == 0 && redis >= 808;
     resp_value_free(&info);
 }
 
@@ -197,7 +200,7 @@ static void count_databases(struct target *target)
         resp_value_free(&answer);
     }
     if (target->client != nullptr)
-        target->databases = count;
+        target->kind.databases = count;
 }
 
 static bool try_connect(struct target *target, struct sight *out)
@@ -205,7 +208,7 @@ static bool try_connect(struct target *target, struct sight *out)
     const struct source *server = target->server;
     int status = resp_client_connect(&target->client, server->reach, address_of(target),
                                      (int)(server->patience_ns / NS_PER_MS), target->why, sizeof target->why);
-    if (status == ERROR_PERMISSION || (status != OK && target->databases == 0))
+    if (status == ERROR_PERMISSION || (status != OK && target->kind.databases == 0))
         moving_fail("%s", target->why);
     if (status != OK)
         return false;
@@ -216,13 +219,29 @@ static bool try_connect(struct target *target, struct sight *out)
     return target_look(target, out);
 }
 
+/* A server may take connections, and yet drop each at the same request. */
+static void refuse_repeated_breaks(const struct target *target)
+{
+    enum { BREAKS_MIN = 3 };
+    if (target->breaks < BREAKS_MIN)
+        return;
+    if (target->breaks == BREAKS_MIN)
+        moving_note("%s; trying again", target->why);
+    if (clock_monotone_ns() - target->broken_ns > target->server->patience_ns)
+        moving_fail("the target has dropped the connection again and again for %" PRId64
+                    " s (--patience): %s. See its log; its client-query-buffer-limit must be at least 64mb",
+                    target->server->patience_ns / NS_PER_S, target->why);
+    uv_sleep(PAUSE_MS);
+}
+
 void target_connect(struct target *target, struct sight *out)
 {
     int64_t began_ns = clock_monotone_ns();
     bool has_told = false;
     if (target->client != nullptr && target_look(target, out))
         return;
-    for (target->client = nullptr; !try_connect(target, out); uv_sleep(PAUSE_MS)) {
+    refuse_repeated_breaks(target);
+    for (; !try_connect(target, out); uv_sleep(PAUSE_MS)) {
         if (!has_told)
             moving_note("%s; trying again", target->why);
         has_told = true;
@@ -230,6 +249,8 @@ void target_connect(struct target *target, struct sight *out)
             moving_fail("the target has not served for %" PRId64 " s (--patience): %s",
                         target->server->patience_ns / NS_PER_S, target->why);
     }
+    if (has_told)
+        target->breaks = 0;
 }
 
 /* ---- transactions ---- */
@@ -311,6 +332,7 @@ void target_commit(struct target *target, const struct position *position)
             memcpy(known->mark, target->sent, sizeof known->mark);
             known->writes = mark.writes;
             known->is_empty = false;
+            target->breaks = 0;
             target->sent[0] = '\0';
             target->is_in_snapshot = position == nullptr;
             target->standing = position != nullptr ? AT_NEW : AT_NO_POINT;

@@ -23,14 +23,14 @@ static const char *misfit_of(const struct target *target, const struct key_chang
     const struct items row = entry_items_view(value.kv, entry);
     if (entry->type == TYPE_QUEUE)
         return "is a queue, which has no form in Redis";
-    if (change->db >= target->databases)
+    if (change->db >= target->kind.databases)
         return "is in a database that the target does not have";
     if (change->db == 0 && span_equal(change->key, span_string(TARGET_MARK)))
         return "is the name under which the target's state is noted";
-    if (!target->holds_field_deadlines &&
+    if (!target->kind.holds_field_deadlines &&
         kv_value_first_deadline_ms(&row, (enum kv_type)entry->type, (enum kv_encoding)entry->encoding) != KV_NEVER)
         return "has fields that expire, which needs Redis 7.4 or Valkey 9";
-    if (!target->holds_new_streams && is_new_stream(value))
+    if (!target->kind.holds_new_streams && is_new_stream(value))
         return "is a stream that has used XNACK, XCFGSET or IDMP, which needs Redis 8.8";
     return nullptr;
 }
@@ -50,6 +50,7 @@ struct writing {
     struct target *target;
     struct span key;
     bool is_whole;
+    int64_t placeholders; /* that stand for removed elements, all before the next edit */
 };
 
 static void end_command(struct target *target)
@@ -76,28 +77,39 @@ static struct requests *alone(const struct writing *writing)
     return &writing->target->writes;
 }
 
-/* Redis inserts and removes by value, so the places in the middle of a list get a value that no element has. */
-static void write_element(const struct writing *writing, const struct edit *edit)
+static void write_insertion(const struct writing *writing, const struct edit *edit, int64_t at)
 {
-    const struct span key = writing->key, element = edit->part.name;
-    const struct span placeholder = span_string(writing->target->placeholder);
-    int64_t at = (int64_t)edit->at, count = (int64_t)edit->count;
+    const struct span key = writing->key, placeholder = span_string(writing->target->placeholder);
+    if (edit->at == edit->length || at == 0) {
+        requests_put(gather(writing, edit->at == edit->length ? "RPUSH %b" : "LPUSH %b"), "%b", edit->part.name);
+        return;
+    }
+    const struct span pivot = span_of(placeholder.data, placeholder.size - 1);
+    requests_add(alone(writing), "LSET %b %d %b", key, at, pivot);
+    requests_add(alone(writing), "LINSERT %b BEFORE %b %b", key, pivot, edit->part.name);
+    requests_add(alone(writing), "LSET %b %d %b", key, at + 1, edit->part.value);
+}
+
+/* Redis inserts and removes by value, so the places in the middle of a list get a value that no element has. Those
+ * that are to go are removed at the end, in one pass. */
+static void write_element(struct writing *writing, const struct edit *edit)
+{
+    const struct span key = writing->key;
+    int64_t at = (int64_t)edit->at + writing->placeholders, count = (int64_t)edit->count;
     if (edit->replaces) {
-        requests_add(alone(writing), "LSET %b %d %b", key, at, element);
-    } else if (edit->removes && at == 0) {
+        requests_add(alone(writing), "LSET %b %d %b", key, at, edit->part.name);
+    } else if (!edit->removes) {
+        write_insertion(writing, edit, at);
+    } else if (at == 0) {
         requests_add(alone(writing), "LTRIM %b %d -1", key, count);
-    } else if (edit->removes && edit->at + edit->count == edit->length) {
+    } else if (edit->at + edit->count == edit->length) {
         requests_add(alone(writing), "LTRIM %b 0 %d", key, at - 1);
-    } else if (edit->removes) {
-        for (int64_t i = 0; i < count; i++)
-            requests_add(alone(writing), "LSET %b %d %b", key, at + i, placeholder);
-        requests_add(alone(writing), "LREM %b %d %b", key, count, placeholder);
-    } else if (edit->at == edit->length || at == 0) {
-        requests_put(gather(writing, edit->at == edit->length ? "RPUSH %b" : "LPUSH %b"), "%b", element);
     } else {
-        requests_add(alone(writing), "LSET %b %d %b", key, at, placeholder);
-        requests_add(alone(writing), "LINSERT %b BEFORE %b %b", key, placeholder, element);
-        requests_add(alone(writing), "LSET %b %d %b", key, at + 1, edit->part.value);
+        for (int64_t i = 0; i < count; i++) {
+            requests_add(alone(writing), "LSET %b %d %b", key, at + i, span_string(writing->target->placeholder));
+            target_divide(writing->target);
+        }
+        writing->placeholders += count;
     }
 }
 
@@ -159,7 +171,7 @@ static void write_of_group(const struct writing *writing, const struct edit *edi
 
 static bool write_edit(void *context, const struct edit *edit)
 {
-    const struct writing *writing = context;
+    struct writing *writing = context;
     const struct rdb_part *part = &edit->part;
     struct target *target = writing->target;
     if (part->kind == PART_STRING && writing->is_whole && edit->at == 0)
@@ -227,6 +239,9 @@ bool target_write_key(struct target *target, const struct key_change *change)
             restore_groups(target, change->key, new);
         (void)value_edits(writing.is_whole ? (struct value){} : old, new, write_edit, &writing);
         end_command(target);
+        if (writing.placeholders > 0)
+            requests_add(&target->writes, "LREM %b %d %b", change->key, writing.placeholders,
+                         span_string(target->placeholder));
         if (entry_deadline_ms(new.entry) != KV_NEVER) /* also if it is the same: edits may have emptied the key */
             requests_add(&target->writes, "PEXPIREAT %b %d", change->key, entry_deadline_ms(new.entry));
         else if (!writing.is_whole && entry_deadline_ms(old.entry) != KV_NEVER)
