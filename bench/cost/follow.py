@@ -10,6 +10,7 @@ from collections.abc import Iterator
 
 from .servers import Bench, Client, Failure, System, processor_us
 from .shards import common
+from .shards.cluster import CLUSTER_MODE
 
 SHARDS, CONNECTIONS, BEAT_S, SECONDS_MIN = 12, (16, 64), 0.02, 6
 
@@ -58,7 +59,7 @@ def turn(bench: Bench, system: System, target: System, words: list[str], connect
 
 def measure(bench: Bench, kind: common.Kind, redis: type[System]) -> None:
     rows = []
-    with bench.running(kind(3, SHARDS, polls=False)) as system, bench.running(redis) as target:
+    with bench.running(kind(3, SHARDS, *CLUSTER_MODE, polls=False)) as system, bench.running(redis) as target:
         Client(target.port()).ask("CONFIG SET appendfsync everysec")
         ways = {"`backup save --follow`": ["backup", "save", os.path.join(system.folder, "backup"), "--follow"],
                 "`follow --to redis://`": ["follow", "--to", f"redis://127.0.0.1:{target.port()}"],
@@ -70,8 +71,8 @@ def measure(bench: Bench, kind: common.Kind, redis: type[System]) -> None:
                      for name, words in ways.items()}
             common.in_turns(bench.options.rounds, loads, found)
             backup = found["`backup save --follow`"]
-            rows += [[str(connections), name, f"{common.median(turns, 'rate'):,.0f}",
-                      common.ratio(turns, backup, "rate"), common.ratio(turns, backup, "nodes_us"),
+            rows += [[str(connections), name, f"{common.median(turns, 'ops'):,.0f}",
+                      common.ratio(turns, backup, "ops"), common.ratio(turns, backup, "nodes_us"),
                       f"{max(each['lag'] for each in turns):.1f} s" if "redis" in name else ""]
                      for name, turns in found.items()]
     bench.section(
