@@ -656,9 +656,22 @@ int member_load_piece(struct member *member, struct checkpoint_reader *reader, c
     return 1;
 }
 
+/* No value can go cold while the disk has a batch of them, so a slow one would let the loading fill the memory. */
+static bool outruns_disk(const struct member *member)
+{
+    if (member->values == NULL || !value_files_figures(member->values).is_writing)
+        return false;
+    uint64_t cache_bytes = member->memory->cache.heap_bytes;
+    return beyond(heap_used(member->service_heap), cache_bytes) > cache_bytes / 8;
+}
+
 static void load(struct member *member)
 {
     struct adopting *state = &member->adopting;
+    if (outruns_disk(member)) {
+        state->pause_until_ns = member->node->now_ns + NS_PER_MS;
+        return;
+    }
     int result = member_load_piece(member, state->reader, &state->head);
     if (result == 0) return;
     if (result < 0) {
