@@ -152,7 +152,8 @@ class Story:
         lost = self.cluster.nodes[max(shards()[0]["members"]) - 1]
         names = [each["name"] for each in shards() if lost.number in each["members"]]
         lost.kill()
-        until("they have no leader", lambda: [each["name"] for each in shards() if each["state"] == "leaderless"] == names)
+        until("they have no leader",
+              lambda: [each["name"] for each in shards() if each["state"] == "leaderless"] == names)
         for name in names:
             self.tool("shard", "repair", name, "--accept-loss", name, "-p", self.port)
         for node in self.cluster.nodes:

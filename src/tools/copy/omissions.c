@@ -17,8 +17,8 @@ void omit(struct omissions *omissions, struct span name, const char *why, const 
 {
     if (!omissions->are_allowed) {
         char sentence[sizeof omissions->refusal];
-        (void)snprintf(sentence, sizeof sentence, "%s %s; %s%s--skip-unsupported leaves it out", moving_quoted(name), why,
-                       remedy != nullptr ? remedy : "", remedy != nullptr ? ". Or " : "");
+        (void)snprintf(sentence, sizeof sentence, "%s %s; %s%s--skip-unsupported leaves it out", moving_quoted(name),
+                       why, remedy != nullptr ? remedy : "", remedy != nullptr ? ". Or " : "");
         refuse(omissions, sentence);
         return;
     }

@@ -243,7 +243,8 @@ static void check_key(void *context, const struct key_change *change)
 {
     const struct lines *lines = context;
     if (is_queue(change->new) && is_wanted(&lines->wish->prefixes, change->key))
-        omit(lines->omissions, change->key, "is a queue, for which there are no lines", "name other keys with --prefix");
+        omit(lines->omissions, change->key, "is a queue, for which there are no lines",
+             "name other keys with --prefix");
 }
 
 static void take_key(void *context, const struct key_change *given)
@@ -364,8 +365,8 @@ struct receiver *lines_open(const struct lines_wish *wish, const char *directory
                             struct omissions *omissions)
 {
     struct lines *lines = moving_allocate(sizeof *lines);
-    *lines =
-        (struct lines){{stands_at, do_nothing, begin, check, step, do_nothing, do_nothing, end}, wish, .omissions = omissions};
+    *lines = (struct lines){
+        {stands_at, do_nothing, begin, check, step, do_nothing, do_nothing, end}, wish, .omissions = omissions};
     lines->journal = journal_open(directory, filter_of(&wish->prefixes), wish->keep_ns, output);
     if (journal_is_position(wish->from)) {
         journal_print_after(lines->journal, wish->from);

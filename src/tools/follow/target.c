@@ -64,8 +64,9 @@ static void recover(struct target *target, struct state old, struct state new)
     if (!is_counted && (is_same_run || is_ours))
         target_refuse_writer(target);
     if (!is_counted || (!is_same_run && !is_ours && !sight.is_empty))
-        moving_fail("%s has been restarted or replaced, and has other data now; --replace makes it equal to the cluster",
-                    address_of(target));
+        moving_fail(
+            "%s has been restarted or replaced, and has other data now; --replace makes it equal to the cluster",
+            address_of(target));
     if (!is_sent && !is_known)
         moving_note("%s has lost some of its data in a restart; making it equal again", address_of(target));
     trust(target, &sight);
@@ -265,8 +266,8 @@ struct receiver *target_open(const struct source *server, bool replaces, struct 
 {
     struct target *target = moving_allocate(sizeof *target);
     uint64_t drawn[2];
-    *target =
-        (struct target){{stands_at, resume, begin, check, step, look, verify, end}, server, omissions, replaces, .db = -1};
+    *target = (struct target){
+        {stands_at, resume, begin, check, step, look, verify, end}, server, omissions, replaces, .db = -1};
     intern_init(&target->writing_commands, moving_heap());
     if (getentropy(drawn, sizeof drawn) != 0)
         moving_fail("the system has no random numbers");

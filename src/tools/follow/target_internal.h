@@ -45,8 +45,8 @@ struct target {
         uint32_t databases;
         bool holds_field_deadlines, holds_new_streams;
     } kind;
-    uint32_t breaks;   /* since anything was last achieved, */
-    int64_t broken_ns; /* and when the first of those came */
+    uint32_t breaks;        /* since anything was last achieved, */
+    int64_t broken_ns;      /* and when the first of those came */
     int64_t clock_ahead_ms; /* of the target's wall clock, against the monotone one here */
 
     struct sight known;   /* as it was after the last transaction, or when it was found to be in order */
