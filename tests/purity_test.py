@@ -38,6 +38,8 @@ ALLOWED_FOR = {"crc32c.c.o": {"crc32_iscsi", "__cpu_model"},
                "erasure.c.o": {"gf_gen_cauchy1_matrix", "gf_gen_rs_matrix", "gf_invert_matrix", "gf_mul",
                                "ec_init_tables", "ec_encode_data", "ec_encode_data_update", "__cpu_model"},
                "rdb.c.o": {"crc64_jones_refl", "lzf_decompress", "__cpu_model"}}
+for cloned in "hll_registers.c.o", "kv_bitmap.c.o":  # base/clones.h
+    ALLOWED_FOR[cloned] = {"__cpu_model", "__cpu_features2", "__cpu_indicator_init"}
 
 # The machine of scripts (service/kv/script/script_machine.h) has memory and a locale of its own, one for each thread.
 # Its Lua needs no allocator, clock or random numbers, and of libm only what is exact or computed with integers.

@@ -1,12 +1,12 @@
 /* HyperLogLog (hll.h). */
 #include "service/kv/types/bits/hll.h"
+#include "service/kv/types/bits/hll_registers.h"
 
 enum {
     FORM_OFFSET = 4,
     COUNT_OFFSET = 8,
     PLACE_BITS = 14,
     VALUE_MAX = 64 - PLACE_BITS + 1, /* that an element can cause */
-    VALUE_COUNT = 64,                /* that a register can hold */
     RUN_VALUE_MAX = 32,
     RUN_LENGTH_MAX = 4, /* of a run with a value */
 };
@@ -66,9 +66,8 @@ static void dense_assign(struct hll *hll, const uint8_t *registers)
 {
     hll->size = HLL_DENSE_SIZE;
     hll->bytes[FORM_OFFSET] = HLL_DENSE;
-    memset(hll->bytes + HLL_HEAD_SIZE, 0, HLL_DENSE_SIZE - HLL_HEAD_SIZE);
-    for (unsigned place = 0; place < HLL_REGISTERS; place++)
-        hll_dense_put(hll->bytes, (struct hll_mark){place, registers[place]});
+    hll_registers_pack(hll->bytes, registers);
+    count_forget(hll->bytes);
 }
 
 /* ---- sparse ---- */
@@ -225,13 +224,7 @@ static inline void raise_to(uint8_t *at, unsigned value)
 void hll_merge(uint8_t registers[HLL_REGISTERS], struct span string)
 {
     if (string.data[FORM_OFFSET] == HLL_DENSE) {
-        for (size_t place = 0; place < HLL_REGISTERS; place += 4) {
-            uint32_t four = dense_four(string.data, place);
-            raise_to(registers + place, four & 63);
-            raise_to(registers + place + 1, four >> 6 & 63);
-            raise_to(registers + place + 2, four >> 12 & 63);
-            raise_to(registers + place + 3, four >> 18);
-        }
+        hll_registers_raise(registers, string.data);
         return;
     }
     for (size_t at = HLL_HEAD_SIZE, place = 0; at < string.size;) {
@@ -281,7 +274,7 @@ static double tau(double x)
 }
 
 /* From how many registers have each value. */
-static int64_t estimate(const unsigned having[VALUE_COUNT])
+static int64_t estimate(const unsigned having[HLL_VALUE_COUNT])
 {
     const double all = HLL_REGISTERS, scale = 0.7213475204444817 * all * all; /* 1 / (2 ln 2) */
     if (having[0] == HLL_REGISTERS)
@@ -295,9 +288,8 @@ static int64_t estimate(const unsigned having[VALUE_COUNT])
 
 int64_t hll_count_registers(const uint8_t registers[HLL_REGISTERS])
 {
-    unsigned having[VALUE_COUNT] = {0};
-    for (size_t place = 0; place < HLL_REGISTERS; place++)
-        having[registers[place]]++;
+    unsigned having[HLL_VALUE_COUNT];
+    hll_registers_tally(registers, having);
     return estimate(having);
 }
 
@@ -311,7 +303,7 @@ int64_t hll_count(struct span string)
         hll_merge(registers, string);
         return hll_count_registers(registers);
     }
-    unsigned having[VALUE_COUNT] = {0};
+    unsigned having[HLL_VALUE_COUNT] = {0};
     for (size_t at = HLL_HEAD_SIZE; at < string.size;) {
         struct run run = run_read(string.data, &at);
         having[run.value] += run.length;

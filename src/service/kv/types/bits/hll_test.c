@@ -3,6 +3,7 @@
 
 #include "base/test_seed.h"
 #include "service/kv/kv_test.h"
+#include "service/kv/types/bits/hll_registers.h"
 
 static void add_elements(struct kv_test *t, const char *key, unsigned from, unsigned to)
 {
@@ -104,12 +105,42 @@ static void test_full_registers_count_as_the_greatest_number(void **state)
     assert_int_equal(hll_count_registers(registers), INT64_MAX);
 }
 
+static void test_vectors_agree_with_single_registers(void **state)
+{
+    (void)state;
+    static struct hll packed, single;
+    struct random random;
+    random_seed(&random, test_seed("hll_test"));
+    for (unsigned range = 1; range <= HLL_VALUE_COUNT; range++) {
+        uint8_t registers[HLL_REGISTERS] = {0}, raised[HLL_REGISTERS], wanted[HLL_REGISTERS];
+        unsigned having[HLL_VALUE_COUNT], counted[HLL_VALUE_COUNT] = {0};
+        uint64_t least = random_below(&random, HLL_VALUE_COUNT - range + 1);
+        hll_open(&packed, (struct span){0}, 0);
+        single = packed;
+        hll_assign(&single, memset(raised, 63, sizeof raised));
+        for (unsigned place = 0; place < HLL_REGISTERS; place++) {
+            registers[place] = (uint8_t)(least + random_below(&random, range));
+            raised[place] = (uint8_t)random_below(&random, HLL_VALUE_COUNT);
+            wanted[place] = raised[place] > registers[place] ? raised[place] : registers[place];
+            counted[registers[place]]++;
+            hll_dense_put(single.bytes, (struct hll_mark){place, registers[place]});
+        }
+        hll_registers_pack(packed.bytes, registers);
+        assert_memory_equal(packed.bytes + HLL_HEAD_SIZE, single.bytes + HLL_HEAD_SIZE, HLL_DENSE_SIZE - HLL_HEAD_SIZE);
+        hll_registers_raise(raised, single.bytes);
+        assert_memory_equal(raised, wanted, HLL_REGISTERS);
+        hll_registers_tally(registers, having);
+        assert_memory_equal(having, counted, sizeof having);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_bytes_and_counts_are_those_of_redis),
         cmocka_unit_test(test_many_at_once),
         cmocka_unit_test(test_unions),
+        cmocka_unit_test(test_vectors_agree_with_single_registers),
         cmocka_unit_test(test_what_passes_for_sparse_stays_whole),
         cmocka_unit_test(test_full_registers_count_as_the_greatest_number),
     };

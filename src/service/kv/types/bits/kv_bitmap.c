@@ -1,4 +1,5 @@
 /* Commands over long runs of bits: BITCOUNT, BITPOS, BITOP. */
+#include "base/clones.h"
 #include "service/kv/types/bits/kv_bits.h"
 #include "service/kv/limits/kv_meter.h"
 
@@ -49,30 +50,54 @@ static bool range_bits(const struct range *range, struct span bytes, uint64_t *b
     return first <= last && first < size;
 }
 
-enum { BLOCK_WORDS = 16, BLOCK_BITS = 64 * BLOCK_WORDS };
+enum { BLOCK_SIZE = 256, BLOCK_BITS = 8 * BLOCK_SIZE };
 
-/* A portable build has no popcount instruction, so the compiler calls a function for each word. It can vectorize this
- * loop instead, which sums the ones of each byte position; no sum exceeds 128. */
-static int64_t ones_of_block(const uint8_t *block)
+typedef uint64_t words_vector __attribute__((vector_size(32)));
+
+/* Adds two vectors to a third, bit by bit. The carries take the place of the first. */
+static inline void add_bits(words_vector *sum, words_vector *one, const words_vector *other)
 {
-    uint64_t sums = 0;
-    for (size_t i = 0; i < BLOCK_WORDS; i++) {
-        uint64_t word = load_u64(block + 8 * i);
-        word -= word >> 1 & 0x5555555555555555;
-        word = (word & 0x3333333333333333) + (word >> 2 & 0x3333333333333333);
-        sums += (word + (word >> 4)) & 0x0f0f0f0f0f0f0f0f;
-    }
-    sums = (sums & 0x00ff00ff00ff00ff) + (sums >> 8 & 0x00ff00ff00ff00ff);
-    return (int64_t)(sums * 0x0001000100010001 >> 48);
+    words_vector odd = *one ^ *other;
+    *one = (*one & *other) | (odd & *sum);
+    *sum ^= odd;
 }
 
-static int64_t count_ones(struct span bytes, uint64_t at, uint64_t end)
+static inline int64_t ones_of(const words_vector *words)
+{
+    return __builtin_popcountll((*words)[0]) + __builtin_popcountll((*words)[1]) + __builtin_popcountll((*words)[2]) +
+           __builtin_popcountll((*words)[3]);
+}
+
+/* The method of Harley and Seal: a block's eight vectors go through a tree of adders, and only its last carry is
+ * counted. */
+[[gnu::always_inline]] static inline int64_t ones_of_blocks(const uint8_t *blocks, uint64_t count)
+{
+    words_vector ones = {0}, twos = {0}, fours = {0}, read[8];
+    int64_t eights = 0;
+    for (; count > 0; count--, blocks += BLOCK_SIZE) {
+#pragma GCC unroll 8
+        for (size_t i = 0; i < 8; i++)
+            memcpy(&read[i], blocks + i * sizeof *read, sizeof *read);
+#pragma GCC unroll 4
+        for (size_t i = 0; i < 8; i += 2)
+            add_bits(&ones, &read[i], &read[i + 1]);
+        add_bits(&twos, &read[0], &read[2]);
+        add_bits(&twos, &read[4], &read[6]);
+        add_bits(&fours, &read[0], &read[4]);
+        eights += ones_of(&read[0]);
+    }
+    return 8 * eights + 4 * ones_of(&fours) + 2 * ones_of(&twos) + ones_of(&ones);
+}
+
+CLONED static int64_t count_ones(struct span bytes, uint64_t at, uint64_t end)
 {
     int64_t count = 0;
     for (; at < end && at % 8 != 0; at++)
         count += bit_at(bytes, at);
-    for (; at + BLOCK_BITS <= end; at += BLOCK_BITS)
-        count += ones_of_block(bytes.data + at / 8);
+    if (at + BLOCK_BITS <= end) {
+        count += ones_of_blocks(bytes.data + at / 8, (end - at) / BLOCK_BITS);
+        at = end - (end - at) % BLOCK_BITS;
+    }
     for (; at + 64 <= end; at += 64)
         count += __builtin_popcountll(load_u64(bytes.data + at / 8));
     for (; at < end; at++)
@@ -95,6 +120,14 @@ void kv_bitcount(struct kv_call *call)
         kv_call_count(call, count_ones(bytes, begin, end));
 }
 
+CLONED static bool block_is_all(const uint8_t *block, uint8_t byte)
+{
+    uint8_t others = 0;
+    for (size_t at = 0; at < BLOCK_SIZE; at++)
+        others |= block[at] ^ byte;
+    return others == 0;
+}
+
 /* -1 when there is none. */
 static int64_t first_bit(struct kv *kv, struct span bytes, const struct range *range, bool bit)
 {
@@ -104,6 +137,8 @@ static int64_t first_bit(struct kv *kv, struct span bytes, const struct range *r
     uint64_t begin = at;
     while (at < end && at % 8 != 0 && bit_at(bytes, at) != bit)
         at++;
+    while (at % 8 == 0 && at + BLOCK_BITS <= end && block_is_all(bytes.data + at / 8, (uint8_t)without))
+        at += BLOCK_BITS;
     while (at % 8 == 0 && at + 64 <= end && load_u64(bytes.data + at / 8) == without)
         at += 64;
     while (at < end && bit_at(bytes, at) != bit)
@@ -148,25 +183,24 @@ static bool sets_first_apart(enum operation operation)
 }
 
 /* NOT is XOR into ones. Where the first source is set apart, it is `b`, and `a` is the union of the others. */
-static inline uint64_t apply(enum operation operation, uint64_t a, uint64_t b)
-{
-    if (operation == BITS_DIFF || operation == BITS_DIFF1)
-        return operation == BITS_DIFF ? ~a & b : a & ~b;
-    return operation == BITS_AND || operation == BITS_ANDOR ? a & b : operation == BITS_OR ? a | b : a ^ b;
-}
+#define APPLIED(operation, a, b)                                                                                       \
+    ((operation) == BITS_DIFF                               ? ~(a) & (b)                                               \
+     : (operation) == BITS_DIFF1                            ? (a) & ~(b)                                               \
+     : (operation) == BITS_AND || (operation) == BITS_ANDOR ? (a) & (b)                                                \
+     : (operation) == BITS_OR                               ? (a) | (b)                                                \
+                                                            : (a) ^ (b))
 
-static void combine(enum operation operation, uint8_t *result, struct span source)
+CLONED static void combine(enum operation operation, uint8_t *result, struct span source)
 {
     size_t at = 0;
-    for (; at + 8 <= source.size; at += 8) {
-        uint64_t a, b;
-        memcpy(&a, result + at, 8);
-        memcpy(&b, source.data + at, 8);
-        a = apply(operation, a, b);
-        memcpy(result + at, &a, 8);
+    for (words_vector a, b; at + sizeof a <= source.size; at += sizeof a) {
+        memcpy(&a, result + at, sizeof a);
+        memcpy(&b, source.data + at, sizeof b);
+        a = APPLIED(operation, a, b);
+        memcpy(result + at, &a, sizeof a);
     }
     for (; at < source.size; at++)
-        result[at] = (uint8_t)apply(operation, result[at], source.data[at]);
+        result[at] = (uint8_t)APPLIED(operation, result[at], source.data[at]);
 }
 
 struct sizes {
@@ -223,16 +257,26 @@ static void combine_one(struct kv_call *call, uint8_t *result, size_t size)
     combine(BITS_DIFF1, result, span_of(several, size));
 }
 
+/* AND, OR and XOR begin with their first source, which saves a pass over the result. */
+static void begin_result(struct kv_call *call, enum operation operation, uint8_t *result, size_t size, size_t least)
+{
+    bool copies = operation == BITS_AND || operation == BITS_OR || operation == BITS_XOR;
+    struct span first = copies ? next_source(call) : (struct span){0};
+    size_t kept = operation == BITS_AND ? least : first.size;
+    if (kept > 0)
+        memcpy(result, first.data, kept);
+    memset(result + kept, operation == BITS_NOT ? 0xff : 0, size - kept);
+}
+
 static bool store_combined(struct kv_call *call, enum operation operation, struct spot *target, struct sizes sizes)
 {
     size_t size = operation == BITS_ONE ? 2 * sizes.greatest : sizes.greatest;
     if (!kv_call_scratch(call, size + sizes.greatest))
         return false;
-    uint8_t *result = heap_alloc_zero(call->kv->heap, size);
+    uint8_t *result = heap_alloc(call->kv->heap, size);
     if (result == NULL)
         return !kv_call_failed(call, KV_ERROR_MEMORY);
-    if (operation == BITS_AND || operation == BITS_NOT)
-        memset(result, 0xff, sizes.least);
+    begin_result(call, operation, result, size, sizes.least);
     if (operation == BITS_ONE)
         combine_one(call, result, sizes.greatest);
     else if (sets_first_apart(operation))

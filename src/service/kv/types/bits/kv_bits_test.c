@@ -48,10 +48,44 @@ static void test_counts_long_strings(void **state)
     expect(t, "SETBIT zeros 7999 0", ":0|");
     expect(t, "BITOP NOT k zeros", ":1000|");
     expect(t, "BITCOUNT k", ":8000|");
+    expect(t, "SETBIT zeros 6150 1", ":0|");
+    expect(t, "BITPOS zeros 1 3 -1 BIT", ":6150|");
+    expect(t, "BITPOS zeros 1 3 6149 BIT", ":-1|");
+    expect(t, "BITPOS k 0", ":8000|");
     expect(t, "SETRANGE k 120 the-quick-brown-fox", ":1000|"); /* 83 of its 152 bits are set */
     expect(t, "BITCOUNT k 120 138", ":83|");
     expect(t, "BITCOUNT k", ":7931|");
     expect(t, "BITCOUNT k 3 -6 BIT", ":7923|");
+    kv_test_free(t);
+}
+
+static void test_long_strings_beside_single_bytes(void **state)
+{
+    (void)state;
+    enum { SIZE = 1200 };
+    static const char *const names[] = {"AND", "OR", "XOR"};
+    struct kv_test *t = kv_test_start();
+    struct random random;
+    random_seed(&random, test_seed("kv_bits_test"));
+    for (unsigned step = 0; step < 150; step++) {
+        char texts[2][SIZE + 1] = {0}, line[2 * SIZE + 64];
+        for (size_t i = 0; i < 2; i++)
+            for (size_t at = 1 + random_below(&random, SIZE); at-- > 0;)
+                texts[i][at] = (char)random_between(&random, 'a', 'z');
+        snprintf(line, sizeof line, "MSET a %s b %s", texts[0], texts[1]);
+        expect(t, line, "+OK|");
+        snprintf(line, sizeof line, "BITOP %s c a b", names[step % 3]);
+        size_t size = (size_t)number_of(t, line), first = random_below(&random, size);
+        const uint8_t *result = entry_value(kv_store_find(t->kv, 0, span_string("c")).entry).data;
+        int ones = 0;
+        for (size_t at = 0; at < size; at++) {
+            int a = texts[0][at], b = texts[1][at];
+            assert_int_equal(result[at], step % 3 == 0 ? a & b : step % 3 == 1 ? a | b : a ^ b);
+            ones += at >= first ? __builtin_popcount(result[at]) : 0;
+        }
+        snprintf(line, sizeof line, "BITCOUNT c %zu -1", first);
+        assert_int_equal(number_of(t, line), ones);
+    }
     kv_test_free(t);
 }
 
@@ -138,6 +172,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_counts_and_positions_beside_an_array),
         cmocka_unit_test(test_counts_long_strings),
+        cmocka_unit_test(test_long_strings_beside_single_bytes),
         cmocka_unit_test(test_bitop_pads_with_zeros),
         cmocka_unit_test(test_fields_overflow),
         cmocka_unit_test(test_lcs_beside_the_whole_table),
