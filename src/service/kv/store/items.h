@@ -193,6 +193,10 @@ static inline struct items_cursor items_from(const struct items *items, uint64_t
 bool items_next(struct items_cursor *cursor, struct item *out);
 bool items_previous(struct items_cursor *cursor, struct item *out);
 
+/* items_search for keys that ascend from call to call, which counts as the same work. It moves the cursor to the rank
+ * that it finds, and is quick when that is near. */
+bool items_search_on(const struct items *items, struct items_cursor *cursor, const struct item_key *key);
+
 /* Stops the process when an invariant of the structure does not hold. For tests. */
 void items_check(const struct items *items);
 

@@ -152,12 +152,17 @@ uint64_t items_rank_near(const struct items *items, const struct item_key *key)
     return rank;
 }
 
+static inline void count_search(const struct items *items, const struct item_key *key)
+{
+    count_descent(items, 3, key->tail.size / 16);
+}
+
 bool items_search(const struct items *items, const struct item_key *key, uint64_t *rank, struct item *found)
 {
     *rank = 0;
     if (items->root == NULL)
         return false;
-    count_descent(items, 3, key->tail.size / 16);
+    count_search(items, key);
     const struct item_node *leaf = leaf_fetch(leaf_of(items->root, key, true, rank));
     size_t low = 0, high = leaf->count;
     while (low < high) {
@@ -177,6 +182,26 @@ bool items_search(const struct items *items, const struct item_key *key, uint64_
     }
     *rank += low;
     return false;
+}
+
+bool items_search_on(const struct items *items, struct items_cursor *cursor, const struct item_key *key)
+{
+    enum { NEAR = 8 };
+    uint64_t place = cursor->rank - cursor->leaf_rank;
+    for (uint64_t end = place + NEAR; cursor->leaf != NULL && place < end && place < cursor->leaf->count; place++) {
+        int order = compare(leaf_item(cursor->leaf, place).key, key);
+        if (order >= 0) {
+            count_search(items, key);
+            cursor->rank = cursor->leaf_rank + place;
+            return order == 0;
+        }
+    }
+    bool is_found = items_search(items, key, &cursor->rank, NULL);
+    place = cursor->rank;
+    const struct item_node *leaf = place < count_below(items->root) ? leaf_at(items->root, &place) : NULL;
+    cursor->leaf = leaf != NULL && !leaf->is_stub ? leaf : NULL;
+    cursor->leaf_rank = cursor->rank - place;
+    return is_found;
 }
 
 static inline struct item cursor_item(struct items_cursor *cursor, uint64_t rank)

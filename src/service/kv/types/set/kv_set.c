@@ -103,6 +103,7 @@ bool kv_set_next(struct kv_set_cursor *cursor, struct span *out)
     struct item item;
     if (!items_next(&cursor->at, &item))
         return false;
+    cursor->key = item.key;
     *out = kv_key_name(item.key, cursor->set->encoding == ENCODING_INDEXED ? NAMED_HEAD_SIZE : 0);
     return true;
 }
@@ -137,6 +138,16 @@ bool kv_set_has(const struct kv_value *set, struct span member)
 {
     struct place place;
     return find(set, member, &place);
+}
+
+bool kv_set_has_passed(const struct kv_value *set, struct items_cursor *near, const struct kv_set_cursor *other,
+                       struct span member)
+{
+    if (set->encoding != ENCODING_INDEXED || other->set->encoding != ENCODING_INDEXED)
+        return kv_set_has(set, member);
+    struct item_key key = {.tail = member, .head_size = NAMED_HEAD_SIZE};
+    memcpy(key.head, other->key.data, NAMED_HEAD_SIZE);
+    return items_search_on(&set->items, near, &key);
 }
 
 static bool all_short(const struct kv_value *set, uint64_t size_max)

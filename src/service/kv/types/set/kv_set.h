@@ -22,6 +22,7 @@ bool kv_set_has(const struct kv_value *set, struct span member);
 struct kv_set_cursor {
     const struct kv_value *set;
     struct items_cursor at;
+    struct span key; /* of the item that it has passed */
     char text[NUMBER_INTEGER_SIZE_MAX];
 };
 
@@ -33,6 +34,11 @@ static inline struct kv_set_cursor kv_set_from(const struct kv_value *set, uint6
 
 /* The member that the cursor passes, valid until its next step; false at the end. */
 bool kv_set_next(struct kv_set_cursor *cursor, struct span *out);
+
+/* kv_set_has for the member that a cursor in another set has just passed. Indexed sets have the same order, so `near`,
+ * which begins at rank 0 of `set`, follows that cursor, and no member is hashed. */
+bool kv_set_has_passed(const struct kv_value *set, struct items_cursor *near, const struct kv_set_cursor *other,
+                       struct span member);
 
 /* True when that has changed the set. */
 bool kv_set_add(struct kv_value *set, struct span member);

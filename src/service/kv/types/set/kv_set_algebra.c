@@ -2,8 +2,13 @@
 #include "service/kv/limits/kv_meter.h"
 #include "service/kv/types/set/kv_set.h"
 
+struct operand {
+    struct kv_value set;
+    struct items_cursor near; /* kv_set_has_passed; a command asks each set about the members of only one other */
+};
+
 struct operands {
-    struct kv_value *sets;
+    struct operand *sets;
     size_t count;
 };
 
@@ -13,9 +18,11 @@ static bool operands_find(struct kv_call *call, size_t count, struct operands *o
     *out = (struct operands){heap_alloc(call->kv->heap, count * sizeof *out->sets), count};
     if (out->sets == NULL)
         return !kv_call_failed(call, KV_ERROR_MEMORY);
-    for (size_t i = 0; i < count; i++)
-        if (!kv_value_look(call, kv_call_next(call), TYPE_SET, &out->sets[i]))
+    for (struct operand *each = out->sets; each < out->sets + count; each++) {
+        if (!kv_value_look(call, kv_call_next(call), TYPE_SET, &each->set))
             return false;
+        each->near = items_from(&each->set.items, 0);
+    }
     return true;
 }
 
@@ -23,8 +30,8 @@ static bool operands_find(struct kv_call *call, size_t count, struct operands *o
 static struct operands behind_smallest(struct operands operands)
 {
     for (size_t i = 1; i < operands.count; i++) {
-        struct kv_value first = operands.sets[0];
-        if (kv_set_count(&operands.sets[i]) < kv_set_count(&first)) {
+        struct operand first = operands.sets[0];
+        if (kv_set_count(&operands.sets[i].set) < kv_set_count(&first.set)) {
             operands.sets[0] = operands.sets[i];
             operands.sets[i] = first;
         }
@@ -34,12 +41,12 @@ static struct operands behind_smallest(struct operands operands)
 
 enum presence { IN_NONE, IN_ALL };
 
-static bool lies(struct span member, enum presence presence, struct operands others)
+static bool lies(const struct kv_set_cursor *cursor, struct span member, enum presence presence, struct operands others)
 {
     enum { STEPS_A_LOOK = 8 }; /* also where the set is absent, or its members are no items */
     for (size_t i = 0; i < others.count; i++) {
-        kv_work(others.sets[i].kv, STEPS_A_LOOK);
-        if (kv_set_has(&others.sets[i], member) != (presence == IN_ALL))
+        kv_work(others.sets[i].set.kv, STEPS_A_LOOK);
+        if (kv_set_has_passed(&others.sets[i].set, &others.sets[i].near, cursor, member) != (presence == IN_ALL))
             return false;
     }
     return true;
@@ -54,7 +61,7 @@ static bool gather(struct kv_call *call, const struct kv_value *set, enum presen
     for (struct span member; kv_set_next(&cursor, &member);) {
         if (!kv_meter_allows_work(call, 0))
             return false;
-        if (!lies(member, presence, others))
+        if (!lies(&cursor, member, presence, others))
             continue;
         if (!kv_call_room(call, member.size))
             return false;
@@ -66,13 +73,13 @@ static bool gather(struct kv_call *call, const struct kv_value *set, enum presen
 static bool intersect(struct kv_call *call, struct operands operands, struct kv_value *result)
 {
     struct operands others = behind_smallest(operands);
-    return gather(call, &operands.sets[0], IN_ALL, others, result);
+    return gather(call, &operands.sets[0].set, IN_ALL, others, result);
 }
 
 static bool unite(struct kv_call *call, struct operands operands, struct kv_value *result)
 {
     for (size_t i = 0; i < operands.count; i++)
-        if (!gather(call, &operands.sets[i], IN_NONE, (struct operands){0}, result))
+        if (!gather(call, &operands.sets[i].set, IN_NONE, (struct operands){0}, result))
             return false;
     return true;
 }
@@ -83,13 +90,14 @@ static bool subtract(struct kv_call *call, struct operands operands, struct kv_v
     struct operands others = {operands.sets + 1, operands.count - 1};
     uint64_t total = 0;
     for (size_t i = 0; i < operands.count; i++)
-        total += kv_set_count(&operands.sets[i]);
-    if (kv_set_count(&operands.sets[0]) * others.count <= 2 * total)
-        return gather(call, &operands.sets[0], IN_NONE, others, result);
-    struct kv_value united = kv_value_fresh(call->kv, TYPE_SET);
-    bool done = unite(call, others, &united) &&
-                gather(call, &operands.sets[0], IN_NONE, (struct operands){&united, 1}, result);
-    kv_value_free(&united);
+        total += kv_set_count(&operands.sets[i].set);
+    if (kv_set_count(&operands.sets[0].set) * others.count <= 2 * total)
+        return gather(call, &operands.sets[0].set, IN_NONE, others, result);
+    struct operand united = {.set = kv_value_fresh(call->kv, TYPE_SET)};
+    bool done = unite(call, others, &united.set);
+    united.near = items_from(&united.set.items, 0);
+    done = done && gather(call, &operands.sets[0].set, IN_NONE, (struct operands){&united, 1}, result);
+    kv_value_free(&united.set);
     return done;
 }
 
@@ -168,10 +176,10 @@ void kv_sintercard(struct kv_call *call)
         return;
     if (operands_find(call, (size_t)key_count, &operands)) {
         struct operands others = behind_smallest(operands);
-        struct kv_set_cursor cursor = kv_set_from(&operands.sets[0], 0);
+        struct kv_set_cursor cursor = kv_set_from(&operands.sets[0].set, 0);
         bool allowed = true;
         for (struct span member; allowed && (limit == 0 || found < limit) && kv_set_next(&cursor, &member);) {
-            found += lies(member, IN_ALL, others);
+            found += lies(&cursor, member, IN_ALL, others);
             allowed = kv_meter_allows_work(call, 0);
         }
         if (allowed)

@@ -88,6 +88,34 @@ static void a_difference_with_many_small_sets(void **state)
     kv_test_free(test);
 }
 
+/* Each pair of steps gives another distance between the members that one set has of the other. */
+static void large_sets_of_any_density_are_combined(void **state)
+{
+    (void)state;
+    enum { END = 6000 };
+    static const unsigned steps[] = {1, 2, 3, 7, 40, 1500};
+    struct kv_test *test = kv_test_start();
+    char line[64], answer[16];
+    expect(test, "CONFIGURE set-max-listpack-entries 0", "+OK|");
+    for (size_t i = 0; i < 6; i++)
+        for (unsigned number = 0; number < END; number += steps[i]) {
+            snprintf(line, sizeof line, "SADD s%u m%u", steps[i], number);
+            expect(test, line, ":1|");
+        }
+    for (size_t pair = 0; pair < 36; pair++) {
+        unsigned one = steps[pair / 6], other = steps[pair % 6], both = 0, only = 0;
+        for (unsigned number = 0; number < END; number += one)
+            ++*(number % other == 0 ? &both : &only);
+        snprintf(line, sizeof line, "SINTERCARD 3 s%u s1 s%u", one, other);
+        snprintf(answer, sizeof answer, ":%u|", both);
+        expect(test, line, answer);
+        snprintf(line, sizeof line, "SDIFFSTORE result s%u s%u", one, other);
+        snprintf(answer, sizeof answer, ":%u|", only);
+        expect(test, line, answer);
+    }
+    kv_test_free(test);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -96,6 +124,7 @@ int main(void)
         cmocka_unit_test(draws_are_fair),
         cmocka_unit_test(huge_counts_end_at_once),
         cmocka_unit_test(a_difference_with_many_small_sets),
+        cmocka_unit_test(large_sets_of_any_density_are_combined),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
