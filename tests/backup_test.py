@@ -376,7 +376,9 @@ def a_liar_is_outvoted(site):
     create_group(cluster.ports[0], "a", "pbft")
     for key in ("word", "a:word"):
         ask(cluster.gateway.port, "SET", key, "honest")
-    assert "ask the nodes" in refused("backup", "save", site.file, "-p", str(cluster.gateway.port))
+    by_gateway = pathlib.Path(site.file + ".gateway")
+    run("backup", "save", by_gateway, "-p", str(cluster.gateway.port), "--hold", "1s")
+    assert by_gateway.read_bytes().count(b"honest") >= 2
     addresses = ",".join(f"127.0.0.1:{port}" for port in [liar(site, cluster.ports[0]), *cluster.ports[1:4]])
     run("backup", "save", site.file, "--address", addresses, "--hold", "1s")
     assert site.lies > 0 and b"forged" not in pathlib.Path(site.file).read_bytes()

@@ -232,7 +232,7 @@ static void find_nodes_of_gateway(struct donors *donors, uint32_t place)
     if (figure_holds(status, .gateway))
         add_peers(donors, status);
     if (donors->count > count)
-        donors->named = donors->count - 1;
+        donors->named = (uint32_t)json_array_size(figure_list(status, .peers));
     json_decref(status);
 }
 
