@@ -260,6 +260,7 @@ static void end(struct receiver *receiver, struct state held, bool leaves)
     }
     moving_say("done: %s equals the cluster as of %s%s", address_of(target), time_text(state_time_ns(held)).text,
                leaves ? "" : ". It keeps the key " TARGET_MARK ", so that the next start goes on from there");
+    resp_client_close(target->client);
 }
 
 struct receiver *target_open(const struct source *server, bool replaces, struct omissions *omissions)

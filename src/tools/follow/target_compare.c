@@ -171,6 +171,7 @@ static const char *read_difference(struct target *target, const struct key_chang
     int64_t horizon_ms = target_now_ms(target) + EXPIRING_MS;
     uint64_t theirs = digest_of_dump(&dump, &deadline, horizon_ms), ours = digest_of_value(change->new, horizon_ms);
     resp_value_free(&dump);
+    resp_value_free(&deadline);
     return theirs == ours ? nullptr
            : theirs == 0  ? "is only in the cluster"
            : ours == 0    ? "is only in the target"
