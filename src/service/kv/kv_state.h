@@ -106,6 +106,7 @@ struct kv {
     struct kv_removals removals;
     struct kv_foreseen foreseen;
     struct kv_tool tool;
+    struct known_count *known_counts; /* of HyperLogLogs (kv_hll.c); NULL until one is counted */
 };
 
 static inline void kv_set_watcher(struct kv *kv, enum kv_watcher watcher, bool watches)

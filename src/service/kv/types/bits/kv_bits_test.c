@@ -167,6 +167,34 @@ static void test_lcs_beside_the_whole_table(void **state)
     kv_test_free(t);
 }
 
+/* Only a count that is asked for twice between changes can come from the cache. */
+static void test_a_remembered_count_follows_its_value(void **)
+{
+    static const char *const steps[][2] = {
+        {"PFADD h a", ":1|"},
+        {"PFADD h b", ":2|"},
+        {"PFADD other x y z", ":2|"},
+        {"RENAME other h", ":3|"},
+        {"SWAPDB 0 1", ":0|"},
+        {"PFADD h a", ":1|"},
+        {"SWAPDB 0 1", ":3|"},
+        {"EVAL redis.call('PFCOUNT','h');redis.call('PFADD','h','a');return(redis.call('PFCOUNT','h')) 0", ":4|"},
+        {"SETRANGE h 0 x", "-WRONGTYPE Key is not a valid HyperLogLog string value.|"},
+        {"DEL h", ":0|"},
+    };
+    struct kv_test *t = kv_test_start();
+    for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
+        const char *answer = kv_test_run(t, steps[i][0]);
+        if (steps[i][0][0] == 'E')
+            assert_string_equal(answer, steps[i][1]);
+        expect(t, "PFCOUNT h", steps[i][1]);
+        uint64_t work = t->usage.work;
+        expect(t, "PFCOUNT h", steps[i][1]);
+        assert_int_equal(t->usage.work, work);
+    }
+    kv_test_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -175,6 +203,7 @@ int main(void)
         cmocka_unit_test(test_long_strings_beside_single_bytes),
         cmocka_unit_test(test_bitop_pads_with_zeros),
         cmocka_unit_test(test_fields_overflow),
+        cmocka_unit_test(test_a_remembered_count_follows_its_value),
         cmocka_unit_test(test_lcs_beside_the_whole_table),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

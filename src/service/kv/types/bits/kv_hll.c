@@ -2,6 +2,8 @@
 #include "service/kv/types/bits/hll.h"
 #include "service/kv/types/bits/kv_bits.h"
 
+enum { BYTES_A_STEP = 2 };
+
 /* True when the key is absent or a HyperLogLog; sets `dense` if it is a dense one. */
 static bool holds_hll(struct kv_call *call, const struct spot *spot, bool *dense)
 {
@@ -9,7 +11,7 @@ static bool holds_hll(struct kv_call *call, const struct spot *spot, bool *dense
         return false;
     enum hll_form form = spot->entry == NULL ? HLL_SPARSE : hll_form(spot_string(call->kv, spot));
     bool walks = form != HLL_DENSE || call->spec->op != OP_PFADD;
-    kv_work(call->kv, walks ? spot_string(call->kv, spot).size / 2 : 0);
+    kv_work(call->kv, walks ? spot_string(call->kv, spot).size / BYTES_A_STEP : 0);
     *dense |= form == HLL_DENSE;
     return !kv_call_failed(call, form == HLL_FOREIGN   ? "WRONGTYPE Key is not a valid HyperLogLog string value."
                                  : form == HLL_DAMAGED ? "INVALIDOBJ Corrupted HLL object detected"
@@ -95,14 +97,55 @@ static bool merge_keys(struct kv_call *call, uint8_t registers[HLL_REGISTERS], b
     return true;
 }
 
+/* A member remembers the last counts that it has computed. A key's version names its value, as for WATCH. */
+struct known_count {
+    const struct entry *entry;
+    uint64_t version, stamp;
+    int64_t count;
+};
+
+/* The place of that key's count, which has `entry` if it is known. NULL: the value may change under its version. */
+static struct known_count *known_count_of(struct kv_call *call, const struct spot *spot)
+{
+    enum { KNOWN_COUNTS = 4096 };
+    struct kv *kv = call->kv;
+    if (spot->entry == NULL || kv->overlay != NULL || (spot->entry->version >= kv->index && !call->read))
+        return NULL;
+    if (kv->known_counts == NULL)
+        kv->known_counts = heap_alloc_zero(kv->heap, KNOWN_COUNTS * sizeof *kv->known_counts);
+    if (kv->known_counts == NULL)
+        return NULL;
+    struct known_count *known = &kv->known_counts[(spot->hash + spot->db) % KNOWN_COUNTS];
+    uint64_t stamp = hash_mix(hash_mix(spot->hash + spot->db, kv->swapped[spot->db]),
+                              (uint64_t)kv->shard.epoch << 32 ^ kv->shard.transfer.number);
+    if (known->entry != spot->entry || known->version != spot->entry->version || known->stamp != stamp)
+        *known = (struct known_count){.version = spot->entry->version, .stamp = stamp};
+    return known;
+}
+
+static void count_one(struct kv_call *call)
+{
+    struct spot spot = kv_call_look(call);
+    struct known_count unkept = {0}, *known = known_count_of(call, &spot);
+    bool dense = false;
+    if (known != NULL && known->entry != NULL) {
+        kv_work(call->kv, entry_value_size(spot.entry) / BYTES_A_STEP);
+    } else if (holds_hll(call, &spot, &dense)) {
+        known = known != NULL ? known : &unkept;
+        known->count = spot.entry == NULL ? 0 : hll_count(spot_string(call->kv, &spot));
+        known->entry = spot.entry;
+    } else {
+        return;
+    }
+    kv_call_count(call, known->count);
+}
+
 void kv_pfcount(struct kv_call *call)
 {
     uint8_t registers[HLL_REGISTERS];
     bool dense = false;
     if (call->argc == 1) {
-        struct spot spot = kv_call_look(call);
-        if (holds_hll(call, &spot, &dense))
-            kv_call_count(call, spot.entry == NULL ? 0 : hll_count(spot_string(call->kv, &spot)));
+        count_one(call);
     } else if (merge_keys(call, registers, &dense)) {
         kv_call_count(call, hll_count_registers(registers));
     }
