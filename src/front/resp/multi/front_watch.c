@@ -4,6 +4,7 @@
 #include "base/number.h"
 #include "front/resp/core/front_errand.h"
 #include "front/resp/core/front_directory.h"
+#include "front/resp/multi/multi_state.h"
 #include "service/kv/kv_exec.h"
 #include "service/kv/call/kv_value.h"
 
@@ -204,7 +205,9 @@ enum front_outcome front_watch(struct front_call *call)
     }
     node_request_commit(front->node, group, !by_log, connection_cookie(connection, sequence));
     front_submitted(connection, group, by_log);
-    connection->barrier = true; /* EXEC needs the versions, and another WATCH the place for its keys */
+    multi_client_of(connection)->watches = true;
+    multi_client_of(connection)->watch_slot = sequence;
+    connection_attend(connection, FRONT_PART_multi);
     return FRONT_DONE;
 }
 
@@ -229,10 +232,12 @@ struct span front_watch_answer(struct connection *connection, struct span value)
 
 void front_unwatch(struct front_call *call, struct buffer *reply)
 {
+    multi_client_of(call->connection)->watches = false;
     if (call->connection->transaction != NULL) {
         /* Inside EXEC the watched keys are done with anyway, and the rest of the transaction is still needed. */
         buffer_free(&call->connection->transaction->watched);
         buffer_free(&call->connection->transaction->owners);
+        buffer_clear(&call->connection->transaction->watching);
         call->connection->transaction->carried_at_version = 0;
         if (!call->connection->transaction->open && call->connection->transaction->count == 0)
             call->connection->transaction->group = GROUP_ANY;

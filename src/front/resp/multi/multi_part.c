@@ -2,6 +2,32 @@
 #include "front/resp/core/front_wrapper.h"
 #include "front/resp/multi/multi_state.h"
 #include "front/resp/topics/topics.h"
+#include "service/users/consistency_level.h"
+
+/* A read that goes to the group of a WATCH is executed after it, and so can be sent along. */
+static bool reads_behind_watch(const struct front_call *call)
+{
+    const struct connection *connection = call->connection;
+    if (call->spec->kind != COMMAND_READ || !stretch_suits(call->spec) ||
+        connection->consistency > CONSISTENCY_LINEARIZABLE)
+        return false;
+    struct key_owner owner = front_owner(node_directory(call->front->node), call->spec, &call->words);
+    return owner.other == owner.group &&
+           caller_must_wait(&call->front->access, &connection->caller, owner.group, true) == CALLER_GOES;
+}
+
+/* EXEC needs the versions, and another WATCH the place for its keys. */
+static enum front_outcome admit(struct front_call *call)
+{
+    bool goes = multi_awaited_watch(call->connection) == NULL || call->spec->op == OP_UNWATCH ||
+                reads_behind_watch(call);
+    return goes ? FRONT_PASSED : front_stall(call->connection, &for_answers);
+}
+
+static bool attends_connection(const struct connection *connection)
+{
+    return front_multi_open(connection) || multi_awaited_watch(connection) != NULL;
+}
 
 static enum front_outcome take(struct front_call *call)
 {
@@ -38,6 +64,8 @@ static struct span interpret(struct connection *connection, const struct slot *s
                              struct span value)
 {
     (void)answer;
+    if (slot->meaning == MEANING_WATCH && slot != multi_awaited_watch(connection))
+        return value.size > 0 && value.data[0] == '-' ? value : span_string("+OK\r\n");
     if (slot->meaning == MEANING_WATCH)
         return front_watch_answer(connection, value);
     /* What is collected by now may be a later transaction. Nothing follows one that needs its answer. */
@@ -58,9 +86,10 @@ const struct front_part multi_front_part = {
     .connection_size = sizeof(struct multi_client),
     .on_connection[CONNECTION_BROKEN] = front_wait_free,
     .on_connection[CONNECTION_FREED] = front_wait_free,
+    .gate[GATE_ADMIT] = admit,
     .gate[GATE_TAKE] = take,
     .gate[GATE_ROUTE] = route,
     .interpret = interpret,
-    .attends_connection = front_multi_open,
+    .attends_connection = attends_connection,
     .hear[ANSWER_LEAVES] = hear_count,
 };
