@@ -11,6 +11,15 @@ static bool is_plain(const struct preview *preview)
            !front_runs_script(spec) && !front_wrapper_encodes(spec->op);
 }
 
+void preview_find_subcommand(struct preview *preview)
+{
+    if (!command_is_container(preview->spec))
+        return;
+    const struct command_spec *sub = command_find_sub(preview->spec, resp_argument(&preview->words, 1));
+    if (sub != NULL && sub->kind != COMMAND_FRONT && sub->first_key != 0)
+        preview->spec = sub;
+}
+
 /* `room` has no heap to grow in. */
 static void lay_out(struct preview *preview, struct buffer *room)
 {

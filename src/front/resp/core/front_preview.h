@@ -44,11 +44,16 @@ void front_preview(const struct connection *connection, struct span bytes, struc
 uint32_t front_receive_previewed(struct front *front, struct connection *connection, struct span bytes,
                                  const struct previews *previews);
 
+/* A subcommand that has a key goes the short way, like any command of the service. */
+void preview_find_subcommand(struct preview *preview);
+
 /* The least that a preview has, from its words. */
 static inline void preview_begin(struct preview *preview)
 {
     struct span name = resp_argument(&preview->words, 0);
     preview->spec = command_find(name);
+    if (preview->spec != NULL && preview->spec->kind == COMMAND_FRONT && preview->words.count > 2)
+        preview_find_subcommand(preview);
     preview->upper = preview->spec != NULL && name.data[0] < 'a';
     preview->laid_out = (struct span){0};
 }
