@@ -11,7 +11,8 @@
  *       number tells its age; MQTT queues and routes from channels drop nothing; groups remember removed keys, and by
  *       how much their time is ahead; leases outlast nodes; a first split may stop half-way; values
  *       travel between groups as checkpoints have them; groups with a prefix know the prefixes within theirs, and
- *       are closed before they are dropped; groups know that an import is under way
+ *       are closed before they are dropped; groups know that an import is under way; blocking commands are pipelined,
+ *       and large results are built in bulk
  *
  * A directory that holds anything above level 1 says so in its identity, which an older build refuses. */
 #ifndef LOCKSTEP_CONTRACT_LEVEL_H
@@ -41,6 +42,8 @@ enum {
     LEVEL_ONE_KEYSPACE = 12,    /* groups with a prefix follow the rules of shards */
     LEVEL_LARGE = 12,           /* nodes grant disk, so that a group's data may exceed their memory */
     LEVEL_IMPORTS = 12,         /* during an import nothing expires, and applications are refused */
+    LEVEL_BULK = 12,            /* commands that make or remove many members at once count less work */
+    LEVEL_HURRIED = 12,         /* a command that would wait can ask to be deferred instead */
     LEVEL_NEWEST = 12,
 };
 

@@ -16,6 +16,7 @@ enum kv_flag {
     KV_FLAG_FULL = 1 << 6,     /* the node that took it is over its limit, and has nothing to evict */
     KV_FLAG_FOLLOWS = 1 << 7,  /* an update of its connection was unanswered when it was handed in */
     KV_FLAG_BORDERS = 1 << 12, /* of a script: one more argument follows the client's (directory_borders.h) */
+    KV_FLAG_HURRIED = 1 << 12, /* of a blocking command, from LEVEL_HURRIED on: it is deferred rather than held */
     KV_FLAG_RIGHTS = 1 << 13,  /* and then a last one, from LEVEL_OPERATED on: its user's name, "\n", selectors */
     KV_FLAG_EVICT = 1 << 14,   /* it is over its limit, and has */
     KV_FLAG_ROOM = 3 << 8 | 1 << 11 | 1 << 15, /* a mask: the room for its answer (kv_room.h) */

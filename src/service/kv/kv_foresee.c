@@ -11,7 +11,7 @@
 #include "service/kv/tx/tx_words.h"
 
 enum {
-    CACHED_KEYS = 8192, /* a table with no more keys stays in the cache */
+    CACHED_KEYS = 1024, /* a table with no more keys stays in the cache */
     KEY_SIZE_MAX = 128,
     ENTRIES_AHEAD = 3, /* of the command */
     SLOTS_AHEAD = 5,   /* of the entries */

@@ -20,7 +20,7 @@ static bool attends_op(const struct command_spec *spec)
 
 static enum front_outcome divert(struct front_call *call)
 {
-    return attends_op(call->spec) && front_may_block(call, call->group) ? front_block(call, call->group) : FRONT_PASSED;
+    return attends_op(call->spec) && front_may_block(call, call->group) ? hurry_or_block(call) : FRONT_PASSED;
 }
 
 const struct front_part block_front_part = {
@@ -34,4 +34,6 @@ const struct front_part block_front_part = {
     .is_idle = is_idle,
     .attends_op = attends_op,
     .gate[GATE_DIVERT] = divert,
+    .attempted = hurry_attempted,
+    .lifts_barrier = hurry_lifts_barrier,
 };

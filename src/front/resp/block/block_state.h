@@ -13,6 +13,10 @@ static inline struct lookouts *lookouts_of(const struct front *front)
 struct block_client {
     struct span_wait *span_wait; /* tx/span_wait.h */
     int64_t held_ns;             /* since when it waits */
+    /* block_hurry.c */
+    uint32_t served; /* commands that did not have to wait, since the last that did and before the present run */
+    uint32_t run;    /* commands of that run, answered ones too */
+    bool pipelines;  /* its next command has come behind one that may wait */
 };
 
 static inline struct block_client *block_client_of(const struct connection *connection)
@@ -25,5 +29,14 @@ void block_shorten_timeout(struct connection *connection);
 
 /* The connection waits for a key, and its command is to be input again. */
 void block_withdraw(struct connection *connection);
+
+/* block_hurry.c */
+enum front_outcome hurry_or_block(struct front_call *call);
+bool hurry_lifts_barrier(struct connection *connection, const struct command_spec *spec);
+void hurry_attempted(const struct front_call *call, const struct front_attempt *attempt);
+/* A command of the connection has had to wait. */
+void hurry_stop(struct connection *connection);
+/* All its requests are back from the node. True: the deferred ones were hurried, and are input again. */
+bool hurry_takes_back(struct connection *connection);
 
 #endif

@@ -18,6 +18,7 @@ void front_tied(void *context, uint64_t tie, enum tie_news news, struct span byt
     switch (news) {
     case TIE_NEWS_HELD:
         connection->held = true;
+        hurry_stop(connection);
         block_client_of(connection)->held_ns = front_clock_ns(connection->front, connection->front->now_ns);
         if (connection->blocks)
             reserve_release(connection, connection_slot(connection, connection->tail - 1));

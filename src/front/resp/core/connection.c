@@ -310,7 +310,7 @@ void connection_send_bytes(struct connection *connection, struct span bytes)
 /* Everything that was asked is answered: what waited for that may go on. */
 static void all_answered(struct connection *connection)
 {
-    if (connection->blocks)
+    if (connection->blocking.data != NULL)
         buffer_free(&connection->blocking);
     if (connection->blocks && !connection->asks_again && connection->listener != NULL)
         connection->listener->tracking.flags &= ~(unsigned)TRACKING_CACHING;

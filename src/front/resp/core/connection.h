@@ -50,6 +50,7 @@ struct slot {
     bool deferred : 1, awaits : 1; /* it is to be handed in again; it has been, to wait (tx/defer.c) */
     bool only_reads : 1;           /* it is a transaction without a write */
     bool assured : 1;              /* its answer is sent even if that is larger than what was set aside */
+    bool hurried : 1;              /* it may block, but was sent without a tie (block/block_hurry.c) */
     bool upper;                    /* its name came in capitals */
     bool resp3;  /* the protocol when the request came */
     bool silent; /* CLIENT REPLY OFF or SKIP: nothing is sent */
@@ -203,8 +204,8 @@ struct connection {
     struct listener *listener; /* listen/listening.h */
     struct input_order *order; /* NULL until it is needed */
     struct errand *errand;
-    uint64_t tie;           /* its number for services (front_tie.c); 0: none knows it */
-    struct buffer blocking; /* its command that may wait, for SLOWLOG: the node does not keep it until the answer */
+    uint64_t tie;                 /* its number for services (front_tie.c); 0: none knows it */
+    struct buffer blocking;       /* its command that may wait, which the node does not keep; or the hurried ones */
     struct read_session *session; /* consistency/read_session.h; NULL until it is needed */
     uint64_t last_write_index;
 
@@ -274,6 +275,9 @@ void connection_push(struct connection *connection, struct span value);
 
 /* Bytes that are no RESP value, sent as they are. Where they find no room the connection breaks. */
 void connection_send_bytes(struct connection *connection, struct span bytes);
+
+/* Puts whole requests in front of the input that it has not executed yet. Without room for that it breaks. */
+void connection_put_back(struct connection *connection, struct span requests);
 
 /* Closes it at once; what is not sent is dropped. */
 void connection_break(struct connection *connection);

@@ -129,6 +129,9 @@ static enum front_outcome submit(struct front_call *call)
         return FRONT_DONE;
     }
     front_set_room(bundle->data + command_at, promise.room);
+    if (call->flags != 0)
+        store_u16(bundle->data + command_at + COMMAND_FLAGS_AT,
+                  load_u16(bundle->data + command_at + COMMAND_FLAGS_AT) | call->flags);
     struct slot *slot = connection_slot(connection, sequence);
     slot->group = group;
     reserve_promise(connection, slot, promise);

@@ -223,6 +223,7 @@ struct front_call {
     uint32_t parts;                  /* those that attend to it */
     uint32_t group;                  /* of its keys, from GATE_GROUP on */
     uint64_t size;                   /* when it is encoded; at GATE_SUBMIT */
+    uint16_t flags;                  /* enum kv_flag: those that a gate adds to the connection's */
     bool rejected;                   /* before anything was executed */
     bool collected;                  /* by a transaction, for later */
     uint32_t reply_size;             /* of a reply that was made at once, for COMMANDLOG */

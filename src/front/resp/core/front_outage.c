@@ -27,6 +27,6 @@ bool outage_request_waits(void *context, uint64_t cookie)
     if (connection == NULL || !may_wait(connection) || !connection_find_slot(connection, cookie, &sequence))
         return false;
     const struct slot *slot = connection_slot(connection, sequence);
-    return front->options.outage_waits || (connection->blocks && sequence == connection->tail - 1) ||
+    return front->options.outage_waits || (connection->blocks && sequence == connection->tail - 1) || slot->hurried ||
            front_op_subscribes(slot->op);
 }

@@ -137,6 +137,20 @@ uint32_t front_receive_previewed(struct front *front, struct connection *connect
     return receive(front, connection, bytes, previews->list, previews->count);
 }
 
+void connection_put_back(struct connection *connection, struct span requests)
+{
+    struct resp_parser *parser = &connection->parser;
+    struct buffer input = {.heap = connection->front->heap};
+    size_t kept = resp_parser_kept(parser);
+    bool whole = buffer_append(&input, requests.data, requests.size) &&
+                 (kept == 0 || buffer_append(&input, parser->rest.data + parser->rest_at, kept));
+    resp_parser_free(parser);
+    if (!whole || !resp_parser_keep(parser, buffer_span(&input)))
+        connection_break(connection);
+    reserve_recount(connection);
+    buffer_free(&input);
+}
+
 void connection_input_over(struct connection *connection)
 {
     connection->over = true;

@@ -19,18 +19,14 @@ static void put_integer(struct buffer *out, int64_t value)
 /* The request stands for the last one, of whose answer the client hears nothing. */
 static void ask_again(struct connection *connection, struct buffer *request)
 {
-    struct resp_parser *parser = &connection->parser;
     struct slot *slot = connection_slot(connection, connection->tail - 1);
-    size_t kept = resp_parser_kept(parser);
     if (slot->silent && !connection->silent)
         connection->silent_next = 1;
     slot->silent = true;
-    bool whole = request->size > 0 && resp_value_size(buffer_span(request)) == request->size &&
-                 (kept == 0 || buffer_append(request, parser->rest.data + parser->rest_at, kept));
-    resp_parser_free(parser);
-    if (!whole || !resp_parser_keep(parser, buffer_span(request)))
+    if (request->size > 0 && resp_value_size(buffer_span(request)) == request->size)
+        connection_put_back(connection, buffer_span(request));
+    else
         connection_break(connection);
-    reserve_recount(connection);
     buffer_free(request);
 }
 

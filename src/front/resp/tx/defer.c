@@ -371,6 +371,8 @@ static bool only_reads_are_left(struct connection *connection)
 /* What is handed in together has no RESUME in between. */
 static void hand_in_some(struct connection *connection)
 {
+    if (hurry_takes_back(connection))
+        return;
     bool gathered = connection->gathers && !connection->broken;
     enum stretch_way way = gathered ? stretch_run(connection) : STRETCH_IN_TURN;
     if (way == STRETCH_BATCHED)

@@ -46,6 +46,12 @@ static inline bool kv_has_redis_8(const struct kv *kv)
     return kv->level == 0 || kv->level >= LEVEL_REDIS_8;
 }
 
+static inline bool kv_call_is_hurried(const struct kv_call *call)
+{
+    return (call->command->flags & KV_FLAG_HURRIED) != 0 && (call->spec->flags & CMD_BLOCKING) != 0 && !call->nested &&
+           (call->kv->level == 0 || call->kv->level >= LEVEL_HURRIED);
+}
+
 #define KV_ERROR_SYNTAX "ERR syntax error"
 #define KV_ERROR_INTEGER "ERR value is not an integer or out of range"
 #define KV_ERROR_FLOAT "ERR value is not a valid float"

@@ -161,7 +161,8 @@ void kv_notice_execute(struct kv_call *call, void (*function)(struct kv_call *ca
         execute_held(call, function);
         return;
     }
-    if (!outer.wraps) /* else it was told of as a part of that one */
+    bool is_hurried = kv_call_is_hurried(call); /* it comes again if it is deferred */
+    if (!outer.wraps && !is_hurried)            /* else it was told of as a part of that one */
         tell_command(call);
     telling->wraps = command_wraps(call->spec->op);
     telling->phase = IN_COMMAND;
@@ -169,6 +170,8 @@ void kv_notice_execute(struct kv_call *call, void (*function)(struct kv_call *ca
     telling->scripted |= call->spec->group == GROUP_SCRIPTING;
     telling->reading = (call->spec->flags & CMD_READONLY) != 0;
     function(call);
+    if (is_hurried && call->kv->tx.hindrance.kind == HINDERED_NOT)
+        tell_command(call);
     telling->tracked = outer.tracked;
     telling->scripted = outer.scripted;
     telling->wraps = outer.wraps;

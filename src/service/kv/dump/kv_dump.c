@@ -98,25 +98,36 @@ static void write_payload(struct rdb_writer *writer, const struct kv_value *valu
                                             : RDB_VERSION_WRITTEN);
 }
 
-/* The payload is measured first, since it is written only where the answer is built. */
+/* A string or a long payload is only measured at first, since it is written only where the answer is built. */
 static void answer_payload(struct kv_call *call, const struct kv_value *value)
 {
-    struct rdb_writer writer = {0};
+    enum { SHORT_BYTES_MAX = 2 << 20, FRAME_BYTES = 256 };
+    struct buffer payload = {.heap = call->kv->heap};
+    uint64_t guess = items_bytes(&value->items) + FRAME_BYTES;
+    bool is_short = value->type != TYPE_STRING && guess < SHORT_BYTES_MAX && buffer_reserve(&payload, guess);
+    struct rdb_writer first = {.out = is_short ? &payload : NULL, .size_max = SHORT_BYTES_MAX};
+    write_payload(&first, value, call->kv->now_ms, call->kv->lead);
     char digits[NUMBER_INTEGER_SIZE_MAX];
-    write_payload(&writer, value, call->kv->now_ms, call->kv->lead);
-    struct span length = span_of(digits, number_print_u64(digits, writer.counted));
-    if (kv_call_failed(call, writer.counted > DUMP_BYTES_MAX ? ERROR_TOO_LARGE_TO_DUMP : NULL) ||
-        kv_answer_skips(call, strlen("$\r\n\r\n") + length.size + writer.counted))
-        return;
-    struct item_usage usage = call->kv->pool.usage; /* only this member does what follows */
-    writer.out = call->reply;
-    rdb_write_bytes(&writer, span_string("$"));
-    rdb_write_bytes(&writer, length);
-    rdb_write_bytes(&writer, span_string("\r\n"));
-    write_payload(&writer, value, call->kv->now_ms, call->kv->lead);
-    rdb_write_bytes(&writer, span_string("\r\n"));
-    call->kv->pool.usage = usage;
-    (void)kv_call_failed(call, writer.failed ? KV_ERROR_MEMORY : NULL);
+    size_t size = rdb_write_position(&first);
+    struct span length = span_of(digits, number_print_u64(digits, size));
+    if (!kv_call_failed(call, first.failed            ? KV_ERROR_MEMORY
+                              : size > DUMP_BYTES_MAX ? ERROR_TOO_LARGE_TO_DUMP
+                                                      : NULL) &&
+        !kv_answer_skips(call, strlen("$\r\n\r\n") + length.size + size)) {
+        struct item_usage usage = call->kv->pool.usage; /* only this member does what follows */
+        struct rdb_writer writer = {.out = call->reply};
+        rdb_write_bytes(&writer, span_string("$"));
+        rdb_write_bytes(&writer, length);
+        rdb_write_bytes(&writer, span_string("\r\n"));
+        if (first.out != NULL)
+            rdb_write_bytes(&writer, buffer_span(&payload));
+        else
+            write_payload(&writer, value, call->kv->now_ms, call->kv->lead);
+        rdb_write_bytes(&writer, span_string("\r\n"));
+        call->kv->pool.usage = usage;
+        (void)kv_call_failed(call, writer.failed ? KV_ERROR_MEMORY : NULL);
+    }
+    buffer_free(&payload);
 }
 
 /* False: there is none, or all its fields have expired. */

@@ -25,7 +25,8 @@ struct restoring {
 
     struct rdb_reader reader;
     unsigned tag;
-    struct kv_value value;
+    struct kv_draft draft;
+    struct items_layer *layer; /* of a list */
     uint64_t parts, work_bytes;
     uint64_t group, consumer; /* the last ones of a stream */
     const char *error;        /* NULL: if the reading fails, the payload is to blame */
@@ -80,7 +81,7 @@ static bool afford(void *context, uint64_t bytes)
     kv_work(kv, steps);
     if (restoring->work_bytes > WORK_BYTES_MAX)
         restoring->error = "ERR payload is too large for RESTORE: the limit is 1 GiB unpacked";
-    else if (kv->bytes + items_bytes(&restoring->value.items) > call->bytes_max || !kv_call_room(call, 2 * bytes))
+    else if (kv->bytes + items_bytes(&restoring->draft.value.items) > call->bytes_max || !kv_call_room(call, 2 * bytes))
         restoring->error = restoring->pays && kv->meter.end != METER_GOES_ON ? kv->meter.error : KV_ERROR_MEMORY;
     if (restoring->error != NULL)
         kv->pool.usage.work -= steps; /* they are not taken, and must not keep the group busy */
@@ -146,7 +147,9 @@ static void put_idmp(struct items *row, const struct rdb_part *part)
 static bool put_part(void *context, const struct rdb_part *part)
 {
     struct restoring *restoring = context;
-    struct kv_value *value = &restoring->value;
+    struct kv_call *call = restoring->call;
+    struct kv_draft *draft = &restoring->draft;
+    struct kv_value *value = &draft->value;
     struct items *row = kv_value_edit(value);
     if (!afford(restoring, PART_BYTES + part->name.size + part->value.size))
         return false;
@@ -156,15 +159,22 @@ static bool put_part(void *context, const struct rdb_part *part)
     case PART_STRING:
         return put_string(restoring, part->name);
     case PART_ELEMENT:
-        kv_list_append(value, part->name);
+        if (value->encoding == ENCODING_INDEXED && kv_works_in_bulk(call->kv))
+            items_lay(restoring->layer, (struct item){.value = part->name});
+        else
+            kv_list_append(value, part->name);
         break;
     case PART_MEMBER:
-        return kv_set_add(value, part->name);
+        kv_set_draft(call, draft, part->name, NULL);
+        return !draft->has_repeats;
     case PART_SCORED:
-        return kv_zset_put(value, part->name, part->score);
+        return kv_zset_pile(call, draft, (struct kv_scored){part->name, part->score}) ||
+               kv_zset_put(value, part->name, part->score);
     case PART_FIELD: {
         int64_t deadline_ms = kv_lead_to_agreed_ms(restoring->lead, part->deadline_ms);
-        return is_over(restoring, deadline_ms) || kv_hash_put(value, part->name, part->value, deadline_ms);
+        if (!is_over(restoring, deadline_ms))
+            kv_hash_draft(call, draft, (struct kv_field){part->name, part->value, deadline_ms});
+        return !draft->has_repeats;
     }
     case PART_ENTRY:
         kv_stream_append(row, part->id, part->value);
@@ -236,13 +246,21 @@ static const char *build(struct restoring *restoring, struct span payload)
         return refusal;
     bool older = kv->level != 0 && kv->level < LEVEL_SHARDS, is_queue = restoring->tag == RDB_QUEUE && !older;
     reader->refuses_overflow = older;
-    restoring->value = kv_value_fresh(kv, is_queue ? TYPE_QUEUE : rdb_type_of(restoring->tag, reader->version));
+    restoring->draft = kv_draft_begin(kv, is_queue ? TYPE_QUEUE : rdb_type_of(restoring->tag, reader->version));
+    struct items_layer layer;
+    items_lay_begin(restoring->layer = &layer, &restoring->draft.value.items);
     struct rdb_visitor visitor = {put_part, afford, restoring, kv->heap};
-    bool whole = is_queue ? rdb_read_queue(reader, &visitor, kv_value_edit(&restoring->value))
+    bool whole = is_queue ? rdb_read_queue(reader, &visitor, kv_value_edit(&restoring->draft.value))
                           : rdb_read_value(reader, restoring->tag, &visitor) && restoring->parts > 0;
-    if (whole && reader->rest.size == 0)
+    items_lay_end(&layer);
+    restoring->layer = NULL;
+    if (whole && restoring->draft.value.type == TYPE_ZSET)
+        kv_zset_settle(&restoring->draft);
+    else if (whole)
+        kv_draft_lay(&restoring->draft, NULL);
+    if (whole && reader->rest.size == 0 && !restoring->draft.has_repeats)
         return NULL;
-    kv_value_free(&restoring->value);
+    kv_draft_free(&restoring->draft);
     return restoring->error != NULL ? restoring->error : ERROR_FORMAT;
 }
 
@@ -261,9 +279,9 @@ static void store(struct restoring *restoring)
     struct kv_call *call = restoring->call;
     bool over = is_over(restoring, restoring->deadline_ms);
     if (over)
-        kv_value_free(&restoring->value);
-    if (over || restoring->value.type != TYPE_STRING)
-        kv_value_store(call, restoring->key, &restoring->value, restoring->deadline_ms, NULL);
+        kv_draft_free(&restoring->draft);
+    if (over || restoring->draft.value.type != TYPE_STRING)
+        kv_value_store(call, restoring->key, &restoring->draft.value, restoring->deadline_ms, NULL);
     struct spot spot = kv_call_find(call, restoring->key);
     if (spot.entry != NULL) {
         kv_snapshot_set_use(call->kv, &spot, use_of(restoring));
@@ -283,11 +301,11 @@ const char *kv_dump_restore(struct kv_call *call, struct span key, struct span p
 /* Only for a client's payload. A transaction must get back whatever value it has taken. */
 static const char *check_outbox(struct restoring *restoring)
 {
-    if (restoring->value.type != TYPE_STREAM)
+    if (restoring->draft.value.type != TYPE_STREAM)
         return NULL;
-    const char *error = kv_route_stream_error(restoring->call->kv, restoring->key, &restoring->value.items);
+    const char *error = kv_route_stream_error(restoring->call->kv, restoring->key, &restoring->draft.value.items);
     if (error != NULL)
-        kv_value_free(&restoring->value);
+        kv_draft_free(&restoring->draft);
     return error;
 }
 

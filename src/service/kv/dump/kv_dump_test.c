@@ -367,6 +367,31 @@ static int end(void **state)
     return 0;
 }
 
+/* A long value is sorted at its end, and only then is a repeat seen. */
+static void a_long_value_must_not_repeat_a_name(void **)
+{
+    static const uint8_t tags[] = {RDB_SET, RDB_ZSET, RDB_HASH};
+    struct kv_test *test = kv_test_start();
+    for (unsigned round = 0; round < 2 * sizeof tags; round++) {
+        enum { COUNT = 1000 };
+        bool repeats = round % 2 == 0;
+        struct buffer body = {.heap = test->other};
+        struct rdb_writer writer = {.out = &body};
+        rdb_write_unsigned(&writer, tags[round / 2], 1);
+        rdb_write_length(&writer, COUNT);
+        for (unsigned i = 0; i < COUNT; i++) {
+            char name[16];
+            snprintf(name, sizeof name, "m%u", repeats && i == COUNT - 1 ? COUNT / 2 : i);
+            rdb_write_string(&writer, span_string(name));
+            if (tags[round / 2] != RDB_SET) /* a score of 0, or an empty value */
+                rdb_write_unsigned(&writer, 0, tags[round / 2] == RDB_ZSET ? 8 : 1);
+        }
+        assert_string_equal(restore(test, sealed(body, RDB_VERSION_WRITTEN), "0 REPLACE"),
+                            repeats ? "-ERR Bad data format" : "+OK");
+    }
+    kv_test_free(test);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -379,6 +404,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(unpacking_counts_as_work, start, end),
         cmocka_unit_test_setup_teardown(a_stopped_restore_says_why_and_pays_for_what_it_did, start, end),
         cmocka_unit_test_setup_teardown(a_stream_whose_counters_have_overflowed_is_restored, start, end),
+        cmocka_unit_test(a_long_value_must_not_repeat_a_name),
         cmocka_unit_test(what_unpacks_beyond_the_memory_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

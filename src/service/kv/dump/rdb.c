@@ -144,19 +144,36 @@ void rdb_skip_string(struct rdb_reader *reader)
         (void)rdb_read_bytes(reader, length_from(reader, first));
 }
 
+/* Appends so many bytes, and eight more may be written. NULL: they are only counted, or there is no room. */
+static inline uint8_t *extend(struct rdb_writer *writer, size_t size)
+{
+    struct buffer *out = writer->out;
+    if (out != NULL && writer->size_max != 0 && out->size + size > writer->size_max) {
+        writer->counted = out->size;
+        writer->out = out = NULL;
+    }
+    if (out == NULL) {
+        writer->counted += size;
+        return NULL;
+    }
+    uint8_t *at = writer->failed ? NULL : buffer_grow(out, size + sizeof(uint64_t));
+    writer->failed = at == NULL;
+    out->size -= at != NULL ? sizeof(uint64_t) : 0;
+    return at;
+}
+
 void rdb_write_bytes(struct rdb_writer *writer, struct span bytes)
 {
-    if (writer->out == NULL)
-        writer->counted += bytes.size;
-    else
-        writer->failed = writer->failed || !buffer_append(writer->out, bytes.data, bytes.size);
+    uint8_t *at = extend(writer, bytes.size);
+    if (at != NULL && bytes.size > 0)
+        memcpy(at, bytes.data, bytes.size);
 }
 
 void rdb_write_unsigned(struct rdb_writer *writer, uint64_t number, unsigned size)
 {
-    uint8_t bytes[sizeof number];
-    store_u64(bytes, number);
-    rdb_write_bytes(writer, span_of(bytes, size));
+    uint8_t *at = extend(writer, size);
+    if (at != NULL)
+        store_u64(at, number);
 }
 
 void rdb_write_big_endian(struct rdb_writer *writer, uint64_t number, unsigned size)

@@ -123,6 +123,7 @@ uint64_t rdb_unpacked_size(struct rdb_reader reader);
 struct rdb_writer {
     struct buffer *out; /* appended to; NULL: bytes are only counted */
     size_t counted;     /* so many */
+    size_t size_max;    /* of `out`, unless 0; from there on all is only counted */
     bool failed;        /* its heap was full */
 };
 

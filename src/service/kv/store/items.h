@@ -58,6 +58,11 @@ struct item_key {
 /* Appends the low `bytes` of a number to the head, so that keys sort as the numbers do. */
 static inline void item_key_add(struct item_key *key, uint64_t number, unsigned bytes)
 {
+    if (bytes > 0 && key->head_size + sizeof number <= sizeof key->head) {
+        store_u64(key->head + key->head_size, __builtin_bswap64(number << (64 - 8 * bytes)));
+        key->head_size = (uint8_t)(key->head_size + bytes);
+        return;
+    }
     while (bytes-- > 0)
         key->head[key->head_size++] = (uint8_t)(number >> 8 * bytes);
 }
@@ -65,8 +70,8 @@ static inline void item_key_add(struct item_key *key, uint64_t number, unsigned 
 /* Reads such a number back from a stored key. */
 static inline uint64_t item_key_number(struct span key, size_t offset, unsigned bytes)
 {
-    if (bytes == 8 && key.size >= offset + 8)
-        return __builtin_bswap64(load_u64(key.data + offset));
+    if (bytes - 1 < 8 && key.size >= offset + 8)
+        return __builtin_bswap64(load_u64(key.data + offset)) >> (64 - 8 * bytes);
     uint64_t number = 0;
     for (size_t at = offset; at < offset + bytes; at++)
         number = number << 8 | (at < key.size ? key.data[at] : 0);
@@ -110,6 +115,15 @@ void items_assign(struct items *items, uint64_t rank, struct span value);
 void items_count_overwrite(const struct items *items, size_t size);
 /* O(log N), however many go. */
 void items_erase(struct items *items, uint64_t rank, uint64_t count);
+
+/* Erases those among so many items from a rank on that the sieve does not keep. It must not use the row. That is
+ * quicker than erasing each, from about one of SIFTED_SHARE on. */
+struct item_sieve {
+    bool (*keeps)(const void *context, struct item item);
+    const void *context;
+};
+void items_sift(struct items *items, uint64_t rank, uint64_t count, struct item_sieve sieve);
+enum { SIFTED_SHARE = 24 };
 
 /* A row with the same items, in O(1). */
 struct items items_copy(const struct items *items);
@@ -195,7 +209,8 @@ bool items_previous(struct items_cursor *cursor, struct item *out);
 
 /* items_search for keys that ascend from call to call, which counts as the same work. It moves the cursor to the rank
  * that it finds, and is quick when that is near. */
-bool items_search_on(const struct items *items, struct items_cursor *cursor, const struct item_key *key);
+bool items_search_on(const struct items *items, struct items_cursor *cursor, const struct item_key *key,
+                     struct item *found);
 
 /* Stops the process when an invariant of the structure does not hold. For tests. */
 void items_check(const struct items *items);

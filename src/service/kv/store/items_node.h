@@ -79,6 +79,9 @@ static inline struct item_stub *as_stub(const struct item_node *node)
 
 static_assert(offsetof(struct item_leaf, offsets) == 12 && __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__);
 
+/* heap_resize, which does not fail. */
+void *items_resize(struct item_pool *pool, void *block, size_t size);
+
 /* Makes a leaf or a stub the last of the row, without reading any other. */
 void items_append_leaf(struct items *items, struct item_node *leaf);
 
@@ -153,8 +156,36 @@ static inline struct item leaf_item(const struct item_node *node, size_t place)
     return (struct item){{at, key_size}, {at + key_size, (size_t)(end - at) - key_size}};
 }
 
+/* What an item takes of a leaf, without its offset. */
+static inline size_t item_size(size_t key_size, size_t value_size)
+{
+    size_t size = 1 + key_size + value_size;
+    for (; key_size >= 0x80; key_size >>= 7)
+        size++;
+    return size;
+}
+
+/* This and the next return the end of what they wrote. */
+static inline uint8_t *item_put_key_size(uint8_t *at, size_t size)
+{
+    for (; size >= 0x80; size >>= 7)
+        *at++ = (uint8_t)(size | 0x80);
+    *at++ = (uint8_t)size;
+    return at;
+}
+
+static inline uint8_t *item_put(uint8_t *at, struct span bytes)
+{
+    if (bytes.size > 0)
+        memcpy(at, bytes.data, bytes.size);
+    return at + bytes.size;
+}
+
 static inline uint64_t prefix_of(struct span key)
 {
+    if (key.size - 4 < 4) /* two words that overlap */
+        return (uint64_t)__builtin_bswap32(load_u32(key.data)) << 32 |
+               (uint64_t)__builtin_bswap32(load_u32(key.data + key.size - 4)) << 8 * (8 - key.size);
     return key.size == 0 ? 0 : item_key_number(key, 0, 8);
 }
 

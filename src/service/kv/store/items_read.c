@@ -76,11 +76,8 @@ static bool has_start(const struct item_key *key, struct span start)
 }
 
 /* Without `may_read`, a key that only the disk could tell from the child's first is taken to be that one. */
-static inline bool begins_behind(const struct item_child *child, const struct item_key *key, uint64_t prefix,
-                                 bool may_read)
+static inline bool begins_behind(const struct item_child *child, const struct item_key *key, bool may_read)
 {
-    if (child->prefix != prefix)
-        return child->prefix > prefix;
     const struct item_node *leaf = first_leaf(child->node);
     if (may_read && leaf->is_stub && as_stub(leaf)->key_size == KEY_START_MAX && has_start(key, first_key(leaf)))
         leaf = stub_fetch(leaf);
@@ -108,27 +105,36 @@ static uint64_t prefix_behind_stem(const struct item_branch *branch, const struc
     return prefix;
 }
 
+static inline uint64_t prefix_of_key(const struct item_key *key)
+{
+    uint64_t prefix = word_at(key->head);
+    if (key->head_size >= 8)
+        return prefix;
+    return (prefix & ~(UINT64_MAX >> 8 * key->head_size)) | prefix_of(key->tail) >> 8 * key->head_size;
+}
+
 /* The last leaf that does not begin behind the key, else the first; `rank` is that of its first item. */
 [[gnu::always_inline]] static inline const struct item_node *leaf_of(const struct item_node *node,
                                                                      const struct item_key *key, bool may_read,
                                                                      uint64_t *rank)
 {
-    uint64_t prefix = prefix_of(span_of(key->head, 8)), before = 0;
-    if (key->head_size < 8)
-        prefix = (prefix & ~(UINT64_MAX >> 8 * key->head_size)) | prefix_of(key->tail) >> 8 * key->head_size;
+    uint64_t prefix = prefix_of_key(key), before = 0;
     for (unsigned height = node->height; height > 0; height--) {
         const struct item_child *children = as_branch(node)->children;
         uint64_t sought = as_branch(node)->stem_size == 0 ? prefix : prefix_behind_stem(as_branch(node), key);
-        size_t low = 0, high = node->count;
+        size_t low = 0, high;
+        for (; low + 1 < node->count && children[low + 1].prefix < sought; low++)
+            before += children[low].count;
+        for (high = low + 1; high < node->count && children[high].prefix == sought;)
+            high++;
         while (high - low > 1) {
             size_t middle = (low + high) / 2;
-            if (begins_behind(&children[middle], key, sought, may_read))
+            if (begins_behind(&children[middle], key, may_read))
                 high = middle;
             else
-                low = middle;
+                for (; low < middle; low++)
+                    before += children[low].count;
         }
-        for (size_t i = 0; i < low; i++)
-            before += children[i].count;
         node = children[low].node;
         /* The search goes on in that block, which the processor may as well load all at once. */
         size_t size = height > 1 ? sizeof(struct item_branch) : children[low].bytes;
@@ -164,39 +170,46 @@ bool items_search(const struct items *items, const struct item_key *key, uint64_
         return false;
     count_search(items, key);
     const struct item_node *leaf = leaf_fetch(leaf_of(items->root, key, true, rank));
-    size_t low = 0, high = leaf->count;
-    while (low < high) {
-        size_t middle = (low + high) / 2;
-        struct item item = leaf_item(leaf, middle);
-        int order = compare(item.key, key);
-        if (order == 0) {
-            *rank += middle;
-            if (found != NULL)
-                *found = item;
-            return true;
+    uint64_t prefix = prefix_of_key(key);
+    size_t low = 0;
+    for (size_t left = leaf->count; left > 0;) {
+        size_t half = left / 2;
+        struct item item = leaf_item(leaf, low + half);
+        uint64_t there = prefix_of(item.key);
+        bool is_below = there < prefix;
+        if (there == prefix) {
+            int order = compare(item.key, key);
+            is_below = order < 0;
+            if (order == 0) {
+                *rank += low + half;
+                if (found != NULL)
+                    *found = item;
+                return true;
+            }
         }
-        if (order < 0)
-            low = middle + 1;
-        else
-            high = middle;
+        low += (half + 1) & -(size_t)is_below; /* no branch, since none could be predicted */
+        left = (left - is_below) / 2;
     }
     *rank += low;
     return false;
 }
 
-bool items_search_on(const struct items *items, struct items_cursor *cursor, const struct item_key *key)
+bool items_search_on(const struct items *items, struct items_cursor *cursor, const struct item_key *key,
+                     struct item *found)
 {
     enum { NEAR = 8 };
     uint64_t place = cursor->rank - cursor->leaf_rank;
     for (uint64_t end = place + NEAR; cursor->leaf != NULL && place < end && place < cursor->leaf->count; place++) {
-        int order = compare(leaf_item(cursor->leaf, place).key, key);
+        struct item item = leaf_item(cursor->leaf, place);
+        int order = compare(item.key, key);
         if (order >= 0) {
+            *found = item;
             count_search(items, key);
             cursor->rank = cursor->leaf_rank + place;
             return order == 0;
         }
     }
-    bool is_found = items_search(items, key, &cursor->rank, NULL);
+    bool is_found = items_search(items, key, &cursor->rank, found);
     place = cursor->rank;
     const struct item_node *leaf = place < count_below(items->root) ? leaf_at(items->root, &place) : NULL;
     cursor->leaf = leaf != NULL && !leaf->is_stub ? leaf : NULL;
@@ -235,7 +248,8 @@ bool items_find(const struct items *items, struct span key, uint64_t *rank, stru
 
 bool items_next(struct items_cursor *cursor, struct item *out)
 {
-    if (cursor->rank >= count_below(cursor->root))
+    bool is_in_leaf = cursor->leaf != NULL && cursor->rank - cursor->leaf_rank < cursor->leaf->count;
+    if (!is_in_leaf && cursor->rank >= count_below(cursor->root))
         return false;
     *out = cursor_item(cursor, cursor->rank++);
     return true;

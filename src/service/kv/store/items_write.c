@@ -45,7 +45,7 @@ void items_collect(struct item_pool *pool, uint64_t bytes)
 }
 
 /* Garbage goes faster than it can be made. */
-static void *resize(struct item_pool *pool, void *block, size_t size)
+void *items_resize(struct item_pool *pool, void *block, size_t size)
 {
     items_collect(pool, 2 * (uint64_t)size);
     block = heap_resize(pool->heap, block, size);
@@ -56,7 +56,7 @@ static void *resize(struct item_pool *pool, void *block, size_t size)
 static struct item_node *unshare(struct item_pool *pool, struct item_node *node)
 {
     size_t size = node->height == 0 ? sizeof(struct item_leaf) + bytes_below(node) : sizeof(struct item_branch);
-    struct item_node *copy = resize(pool, NULL, node->height == 0 ? leaf_block_size(bytes_below(node)) : size);
+    struct item_node *copy = items_resize(pool, NULL, node->height == 0 ? leaf_block_size(bytes_below(node)) : size);
     memcpy(copy, leaf_fetch(node), size);
     copy->users = 1;
     for (size_t i = 0; copy->height > 0 && i < copy->count; i++)
@@ -131,7 +131,7 @@ static struct item_leaf *leaf_open(struct item_pool *pool, struct item_node *nod
     size_t wider = count * sizeof(uint16_t), block_size = leaf_block_size(bytes_below(node) + wider + size);
     struct item_leaf *leaf = node == NULL ? NULL : as_leaf(own(pool, node));
     if (leaf == NULL || heap_size_of(leaf) < block_size)
-        leaf = resize(pool, leaf, block_size);
+        leaf = items_resize(pool, leaf, block_size);
     if (node == NULL)
         *leaf = (struct item_leaf){.node.users = 1};
     uint8_t *data = leaf_data(leaf);
@@ -159,7 +159,7 @@ static struct item_node *leaf_erase(struct item_pool *pool, struct item_node *no
     size_t block_size = leaf_block_size(bytes_below(&leaf->node));
     if (heap_size_of(leaf) <= block_size + block_size / 4 + HEAP_ALIGNMENT)
         return &leaf->node;
-    struct item_node *smaller = memcpy(resize(pool, NULL, block_size), leaf, block_size);
+    struct item_node *smaller = memcpy(items_resize(pool, NULL, block_size), leaf, block_size);
     heap_free(pool->heap, leaf);
     return smaller;
 }
@@ -185,24 +185,14 @@ struct fresh {
     struct item_node *leaf; /* instead of those three: a whole leaf, which is to be the last */
 };
 
-static uint8_t *put(uint8_t *at, struct span bytes)
-{
-    if (bytes.size > 0)
-        memcpy(at, bytes.data, bytes.size);
-    return at + bytes.size;
-}
-
 static struct item_node *leaf_put(struct item_pool *pool, struct item_node *node, size_t place,
                                   const struct fresh *item)
 {
     struct item_leaf *leaf = leaf_open(pool, node, place, 1, item->size);
-    uint8_t *at = leaf_data(leaf) + leaf->offsets[place];
-    size_t key_size = item->key->head_size + item->key->tail.size;
-    for (; key_size >= 0x80; key_size >>= 7)
-        *at++ = (uint8_t)(key_size | 0x80);
-    *at++ = (uint8_t)key_size;
-    at = put(at, span_of(item->key->head, item->key->head_size));
-    put(put(at, item->key->tail), item->value);
+    uint8_t *at = item_put_key_size(leaf_data(leaf) + leaf->offsets[place],
+                                    item->key->head_size + item->key->tail.size);
+    at = item_put(at, span_of(item->key->head, item->key->head_size));
+    item_put(item_put(at, item->key->tail), item->value);
     return &leaf->node;
 }
 
@@ -236,7 +226,7 @@ static struct pieces leaf_insert(struct item_pool *pool, struct item_node *node,
 
 static struct item_branch *branch_create(struct item_pool *pool, unsigned height)
 {
-    struct item_branch *branch = resize(pool, NULL, sizeof *branch);
+    struct item_branch *branch = items_resize(pool, NULL, sizeof *branch);
     *branch = (struct item_branch){.node = {.users = 1, .height = (uint8_t)height}};
     return branch;
 }
@@ -246,7 +236,7 @@ static void branch_find_stem(struct item_branch *branch)
 {
     struct span first = first_key(&branch->node);
     branch->stem_size = (uint8_t)(first.size < STEM_MAX ? first.size : STEM_MAX);
-    put(branch->stem, span_of(first.data, branch->stem_size));
+    item_put(branch->stem, span_of(first.data, branch->stem_size));
     for (size_t i = 1; i < branch->node.count; i++)
         branch->stem_size = stem_match(branch, first_key(branch->children[i].node));
     for (size_t i = 0; i < branch->node.count; i++)
@@ -417,9 +407,7 @@ void items_insert(struct items *items, uint64_t rank, const struct item_key *key
     static const struct item_key empty = {0};
     invariant(rank <= count_below(items->root), "ITEMS an item is put inside its row or at an end");
     struct fresh item = {.key = key != NULL ? key : &empty, .value = value};
-    size_t key_size = item.key->head_size + item.key->tail.size;
-    for (item.size = 1 + key_size + value.size; key_size >= 0x80; key_size >>= 7)
-        item.size++;
+    item.size = item_size(item.key->head_size + item.key->tail.size, value.size);
     count_descent(items, 2, STEPS_A_CHANGE + item.size / 32);
     items->pool->usage.made += item.size + sizeof(uint16_t);
     bool last = rank == count_below(items->root);
@@ -464,6 +452,15 @@ static struct item_node *erase(struct item_pool *pool, struct item_node *node, u
     return &branch->node;
 }
 
+static void lower_root(struct items *items)
+{
+    while (items->root != NULL && items->root->height > 0 && items->root->count == 1) {
+        struct item_node *root = own(items->pool, items->root);
+        items->root = as_branch(root)->children[0].node;
+        heap_free(items->pool->heap, root);
+    }
+}
+
 void items_erase(struct items *items, uint64_t rank, uint64_t count)
 {
     invariant(count <= count_below(items->root) && rank <= count_below(items->root) - count,
@@ -477,11 +474,66 @@ void items_erase(struct items *items, uint64_t rank, uint64_t count)
     }
     if (count > 0)
         items->root = erase(items->pool, items->root, rank, count);
-    while (items->root != NULL && items->root->height > 0 && items->root->count == 1) {
-        struct item_node *root = own(items->pool, items->root);
-        items->root = as_branch(root)->children[0].node;
-        heap_free(items->pool->heap, root);
+    lower_root(items);
+}
+
+/* NULL: nothing is left. A leaf that loses nothing is not written to. */
+static struct item_node *leaf_sift(struct item_pool *pool, struct item_node *node, size_t first, size_t count,
+                                   const struct item_sieve *sieve)
+{
+    uint16_t kept[LEAF_BYTES / 3];
+    struct item_leaf *source = as_leaf(leaf_fetch(node));
+    size_t kept_count = 0, size = 0;
+    for (size_t place = 0; place < node->count; place++) {
+        bool stays = place - first >= count || sieve->keeps(sieve->context, leaf_item(&source->node, place));
+        kept[kept_count] = (uint16_t)place;
+        kept_count += stays;
+        size += stays ? leaf_offset(source, place + 1) - source->offsets[place] : 0;
     }
+    if (kept_count == node->count)
+        return node;
+    struct item_leaf *leaf = kept_count > 0 ? leaf_open(pool, NULL, 0, kept_count, size) : NULL;
+    for (size_t i = 0, offset = 0; i < kept_count; i++) {
+        size_t begin = source->offsets[kept[i]], bytes = leaf_offset(source, kept[i] + 1u) - begin;
+        memcpy(leaf_data(leaf) + offset, leaf_data(source) + begin, bytes);
+        leaf->offsets[i] = (uint16_t)offset;
+        offset += bytes;
+    }
+    release(pool, node);
+    return leaf != NULL ? &leaf->node : NULL;
+}
+
+static struct item_node *sift(struct item_pool *pool, struct item_node *node, uint64_t rank, uint64_t count,
+                              const struct item_sieve *sieve)
+{
+    if (node->height == 0)
+        return leaf_sift(pool, node, rank, count, sieve);
+    struct item_branch *branch = as_branch(own(pool, node));
+    size_t first = branch_place(branch, &rank), place = first;
+    for (; count > 0; rank = 0) {
+        uint64_t taken = smaller(count, branch->children[place].count - rank);
+        struct item_node *left = sift(pool, branch->children[place].node, rank, taken, sieve);
+        branch_splice(branch, place, 1, &left, left != NULL);
+        place += left != NULL;
+        count -= taken;
+    }
+    if (branch->node.count == 0) {
+        heap_free(pool->heap, branch);
+        return NULL;
+    }
+    tidy(pool, branch, first, place - first);
+    return &branch->node;
+}
+
+void items_sift(struct items *items, uint64_t rank, uint64_t count, struct item_sieve sieve)
+{
+    enum { STEPS_A_LOOK = 4 };
+    invariant(count <= count_below(items->root) && rank <= count_below(items->root) - count,
+              "ITEMS what is sifted lies in its row");
+    count_descent(items, 2, STEPS_A_CHANGE + STEPS_A_LOOK * count);
+    if (count > 0)
+        items->root = sift(items->pool, items->root, rank, count, &sieve);
+    lower_root(items);
 }
 
 void items_count_overwrite(const struct items *items, size_t size)
@@ -493,8 +545,8 @@ void items_assign(struct items *items, uint64_t rank, struct span value)
 {
     struct item old = items_at(items, rank);
     if (old.value.size != value.size) {
-        uint8_t *key = resize(items->pool, NULL, old.key.size);
-        put(key, old.key);
+        uint8_t *key = items_resize(items->pool, NULL, old.key.size);
+        item_put(key, old.key);
         items_erase(items, rank, 1);
         items_insert(items, rank, &(struct item_key){.tail = {key, old.key.size}}, value);
         heap_free(items->pool->heap, key);
@@ -504,7 +556,7 @@ void items_assign(struct items *items, uint64_t rank, struct span value)
     struct item_node **link = &items->root;
     while ((*link = own(items->pool, *link))->height > 0)
         link = &as_branch(*link)->children[branch_place(as_branch(*link), &rank)].node;
-    put((uint8_t *)(uintptr_t)leaf_item(*link, rank).value.data, value);
+    item_put((uint8_t *)(uintptr_t)leaf_item(*link, rank).value.data, value);
 }
 
 /* A body points to its stub. */

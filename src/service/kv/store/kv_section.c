@@ -1,22 +1,6 @@
 /* The sections of indexed rows (kv_section.h). */
 #include "service/kv/store/kv_section.h"
 
-struct item_key kv_sorted_key(uint64_t number, struct span name)
-{
-    struct item_key key = {.tail = name};
-    item_key_add(&key, SECTION_SORTED, 1);
-    item_key_add(&key, number, SORTED_HEAD_SIZE - 1);
-    return key;
-}
-
-struct item_key kv_named_key(const struct kv *kv, struct span name)
-{
-    struct item_key key = {.tail = name};
-    item_key_add(&key, SECTION_NAMED, 1);
-    item_key_add(&key, hash_keyed(kv->spec->hash_key, name.data, name.size), NAMED_HEAD_SIZE - 1);
-    return key;
-}
-
 int64_t kv_value_first_deadline_ms(const struct items *row, enum kv_type type, enum kv_encoding encoding)
 {
     if (type != TYPE_HASH || encoding != ENCODING_INDEXED || items_count(row) == 0)

@@ -13,8 +13,22 @@ enum kv_section {
 };
 enum { SORTED_HEAD_SIZE = 9, NAMED_HEAD_SIZE = 5 };
 
-struct item_key kv_sorted_key(uint64_t number, struct span name);
-struct item_key kv_named_key(const struct kv *kv, struct span name);
+/* These write the first eight bytes at once, since a search reads them so. */
+static inline struct item_key kv_sorted_key(uint64_t number, struct span name)
+{
+    struct item_key key = {.tail = name};
+    item_key_add(&key, (uint64_t)SECTION_SORTED << 56 | number >> 8, 8);
+    item_key_add(&key, number, 1);
+    return key;
+}
+
+static inline struct item_key kv_named_key(const struct kv *kv, struct span name)
+{
+    struct item_key key = {.tail = name};
+    uint32_t hash = (uint32_t)hash_keyed(kv->spec->hash_key, name.data, name.size);
+    item_key_add(&key, (uint64_t)SECTION_NAMED << 32 | hash, NAMED_HEAD_SIZE);
+    return key;
+}
 
 static inline struct span kv_key_name(struct span key, size_t head_size)
 {

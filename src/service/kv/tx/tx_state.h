@@ -15,6 +15,7 @@ struct tx_hindrance {
         HINDERED_BEHIND,   /* such a command waits, and new parts would keep it waiting */
         HINDERED_OUTSIDER, /* an outside participant has not answered */
         HINDERED_MEMORY,   /* the nodes have been asked for more (kv_bound.h) */
+        HINDERED_WAITER,   /* it is hurried, and would have to wait for a key (kv_wait.h) */
         HINDERED_TIME,     /* expensive commands have had their turn (kv_meter.h) */
     } kind;
     struct tx_id holder;

@@ -71,6 +71,10 @@ bool kv_wait(struct kv_call *call, const struct kv_wait *wait)
         kv->waiting.retry_ns = retry_ns;
         return true;
     }
+    if (kv_call_is_hurried(call) && kv->tx.ticket == NULL) {
+        kv->tx.hindrance = (struct tx_hindrance){.kind = HINDERED_WAITER};
+        return true;
+    }
     struct waiter waiter = waiter_for(call, wait);
     waiter.retry_ns = retry_ns < waiter.deadline_ns ? retry_ns : 0;
     if (!kv_call_room(call, COPIES * (uint64_t)waiter.command.size + KEY_ROOM * (uint64_t)wait->count))

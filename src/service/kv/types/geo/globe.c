@@ -253,6 +253,17 @@ static double reach_east(const struct globe_area *area)
     return poleward >= PI / 2 ? PI : arcsine(sine(arc) / cosine(latitude));
 }
 
+/* With much room for rounding. Where an area is wide or near a pole, nothing is said. */
+struct globe_point globe_reach(const struct globe_area *area)
+{
+    const double narrow_m = 500000, slack = 1e-6;
+    if (area->vertex_count > 0 || !(area->east_m < narrow_m && area->north_m < narrow_m) ||
+        magnitude(area->middle.latitude) > 75)
+        return (struct globe_point){720, 720};
+    return (struct globe_point){1.01 * reach_east(area) / DEGREE + slack,
+                                1.01 * area->north_m / RADIUS_M / DEGREE + slack};
+}
+
 /* The steps that an area spans along one axis, counted from a whole turn back so that none is negative. */
 struct extent {
     int64_t low, middle, high;

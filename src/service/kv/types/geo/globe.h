@@ -42,6 +42,16 @@ struct globe_area globe_polygon(const struct globe_point *vertices, size_t count
 /* If so, `distance_m` is that from the middle. */
 bool globe_contains(const struct globe_area *area, struct globe_point point, double *distance_m);
 
+/* No point of the area differs by more than these degrees from its middle. Asking that first saves most distances. */
+struct globe_point globe_reach(const struct globe_area *area);
+
+static inline bool globe_is_within(struct globe_point middle, struct globe_point reach, struct globe_point point)
+{
+    double east = __builtin_fabs(point.longitude - middle.longitude);
+    return __builtin_fabs(point.latitude - middle.latitude) <= reach.latitude &&
+           (east <= reach.longitude || 360 - east <= reach.longitude);
+}
+
 struct globe_range {
     double begin, end;
 };

@@ -212,6 +212,7 @@ static bool find_hits(struct kv_call *call, const struct search *search, struct 
 {
     const struct kv_value *zset = &search->zset;
     struct globe_range ranges[GLOBE_RANGES_MAX];
+    struct globe_point reach = globe_reach(&search->area);
     uint64_t found = 0;
     for (size_t i = 0, count = globe_cover(&search->area, ranges); i < count; i++) {
         struct items_cursor cursor = items_from(&zset->items, kv_zset_below(zset, ranges[i].begin, false));
@@ -219,7 +220,9 @@ static bool find_hits(struct kv_call *call, const struct search *search, struct 
             if (!kv_meter_allows_work(call, STEPS_A_POINT + search->area.vertex_count / 2) ||
                 !kv_may_hold_bytes(call, zset, SORTED_HEAD_SIZE + hit.scored.member.size))
                 return false;
-            if (!globe_contains(&search->area, globe_point_of(hit.scored.score), &hit.distance))
+            struct globe_point point = globe_point_of(hit.scored.score);
+            if (!globe_is_within(search->area.middle, reach, point) ||
+                !globe_contains(&search->area, point, &hit.distance))
                 continue;
             if (!kv_call_room(call, call->bounded ? sizeof hit : items_bytes(hits)))
                 return false;
@@ -251,13 +254,13 @@ static void answer_hits(struct kv_call *call, const struct search *search, const
 
 static void store_hits(struct kv_call *call, const struct search *search, const struct items *hits)
 {
-    struct kv_value result = kv_value_fresh(call->kv, TYPE_ZSET);
+    struct kv_draft result = kv_draft_begin(call->kv, TYPE_ZSET);
     struct items_cursor cursor = items_from(hits, 0);
     for (struct hit hit; hit_next(&cursor, &hit);) {
         if (search->stores_distance)
             hit.scored.score = hit.distance;
         if (!kv_zset_gather(call, &result, hit.scored)) {
-            kv_value_free(&result);
+            kv_draft_free(&result);
             return;
         }
     }

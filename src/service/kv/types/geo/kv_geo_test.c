@@ -67,6 +67,7 @@ static void each_point_of_an_area_is_covered_once(void **state)
             double score = globe_score(point);
             if (!globe_contains(&area, globe_point_of(score), &distance_m))
                 continue;
+            assert_true(globe_is_within(area.middle, globe_reach(&area), globe_point_of(score)));
             unsigned covered = 0;
             for (size_t at = 0; at < count; at++)
                 covered += ranges[at].begin <= score && score < ranges[at].end;

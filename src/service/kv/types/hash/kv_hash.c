@@ -103,19 +103,25 @@ static void put_item(struct kv_value *hash, const struct place *place, struct sp
         items_insert(kv_value_edit(hash), place->rank, &place->key, stored);
 }
 
-/* The value may lie in the hash. */
-static void put_indexed(struct kv_value *hash, const struct place *place, struct span value, int64_t deadline_ms)
+static struct span store_value(uint8_t *stored, struct span value, int64_t deadline_ms)
 {
-    uint8_t small[256];
-    size_t head_size = deadline_ms == KV_NEVER ? PLAIN_HEAD_SIZE : TIMED_HEAD_SIZE, size = head_size + value.size;
-    uint8_t *stored = size <= sizeof small ? small : heap_alloc(hash->kv->heap, size);
-    invariant(stored != NULL, "KV-HASH room was seen to");
+    size_t head_size = deadline_ms == KV_NEVER ? PLAIN_HEAD_SIZE : TIMED_HEAD_SIZE;
     stored[0] = deadline_ms != KV_NEVER;
     if (deadline_ms != KV_NEVER)
         store_u64(stored + 1, (uint64_t)deadline_ms);
     if (value.size > 0)
         memcpy(stored + head_size, value.data, value.size);
-    put_item(hash, place, span_of(stored, size));
+    return span_of(stored, head_size + value.size);
+}
+
+/* The value may lie in the hash. */
+static void put_indexed(struct kv_value *hash, const struct place *place, struct span value, int64_t deadline_ms)
+{
+    uint8_t small[256];
+    size_t size = TIMED_HEAD_SIZE + value.size;
+    uint8_t *stored = size <= sizeof small ? small : heap_alloc(hash->kv->heap, size);
+    invariant(stored != NULL, "KV-HASH room was seen to");
+    put_item(hash, place, store_value(stored, value, deadline_ms));
     move_deadline(&hash->items, place->key.tail, place->field.deadline_ms, deadline_ms);
     if (stored != small)
         heap_free(hash->kv->heap, stored);
@@ -155,6 +161,20 @@ bool kv_hash_put(struct kv_value *hash, struct span name, struct span value, int
         kv_hash_expect(hash, items_count(&hash->items));
     }
     return !place.alive;
+}
+
+void kv_hash_draft(struct kv_call *call, struct kv_draft *draft, struct kv_field field)
+{
+    uint8_t stored[256];
+    size_t size = PLAIN_HEAD_SIZE + field.value.size;
+    draft->piles_no_more |= field.deadline_ms != KV_NEVER || size > sizeof stored;
+    if (!kv_draft_piles(call, draft, field.name.size + size)) {
+        kv_draft_lay(draft, NULL);
+        draft->has_repeats |= !kv_hash_put(&draft->value, field.name, field.value, field.deadline_ms);
+        return;
+    }
+    struct item_key key = kv_named_key(call->kv, field.name);
+    items_pile_add(&draft->pile, &key, store_value(stored, field.value, KV_NEVER));
 }
 
 void kv_hash_expire(struct kv_value *hash, struct span name, int64_t deadline_ms)

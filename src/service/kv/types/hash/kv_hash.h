@@ -13,7 +13,7 @@
 #ifndef LOCKSTEP_SERVICE_KV_HASH_H
 #define LOCKSTEP_SERVICE_KV_HASH_H
 
-#include "service/kv/call/kv_value.h"
+#include "service/kv/call/kv_draft.h"
 
 struct kv_field {
     struct span name, value;
@@ -34,6 +34,9 @@ bool kv_hash_field(const struct kv_value *hash, struct item item, struct kv_fiel
 
 /* Sets value and deadline, which is after `now`. True when the field is new. */
 bool kv_hash_put(struct kv_value *hash, struct span name, struct span value, int64_t deadline_ms);
+
+/* kv_hash_put for a draft, which kv_draft_lay settles. */
+void kv_hash_draft(struct kv_call *call, struct kv_draft *draft, struct kv_field field);
 
 /* Gives an existing field another deadline, after `now`. */
 void kv_hash_expire(struct kv_value *hash, struct span name, int64_t deadline_ms);

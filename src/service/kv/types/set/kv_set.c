@@ -147,7 +147,7 @@ bool kv_set_has_passed(const struct kv_value *set, struct items_cursor *near, co
         return kv_set_has(set, member);
     struct item_key key = {.tail = member, .head_size = NAMED_HEAD_SIZE};
     memcpy(key.head, other->key.data, NAMED_HEAD_SIZE);
-    return items_search_on(&set->items, near, &key);
+    return items_search_on(&set->items, near, &key, &(struct item){0});
 }
 
 static bool all_short(const struct kv_value *set, uint64_t size_max)
@@ -199,6 +199,19 @@ bool kv_set_add(struct kv_value *set, struct span member)
     }
     insert(set, &place);
     return true;
+}
+
+void kv_set_draft(struct kv_call *call, struct kv_draft *draft, struct span member, const struct kv_set_cursor *passed)
+{
+    if (!kv_draft_piles(call, draft, member.size)) {
+        kv_draft_lay(draft, NULL);
+        draft->has_repeats |= !kv_set_add(&draft->value, member);
+    } else if (passed != NULL && passed->set->encoding == ENCODING_INDEXED) {
+        items_pile_add(&draft->pile, &(struct item_key){.tail = passed->key}, (struct span){0});
+    } else {
+        struct item_key key = kv_named_key(call->kv, member);
+        items_pile_add(&draft->pile, &key, (struct span){0});
+    }
 }
 
 void kv_set_erase(struct kv_value *set, uint64_t rank)

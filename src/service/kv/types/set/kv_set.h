@@ -12,7 +12,7 @@
 #ifndef LOCKSTEP_SERVICE_KV_SET_H
 #define LOCKSTEP_SERVICE_KV_SET_H
 
-#include "service/kv/call/kv_value.h"
+#include "service/kv/call/kv_draft.h"
 
 enum { SET_INTEGERS_MAX = 16384 };
 
@@ -43,6 +43,10 @@ bool kv_set_has_passed(const struct kv_value *set, struct items_cursor *near, co
 /* True when that has changed the set. */
 bool kv_set_add(struct kv_value *set, struct span member);
 bool kv_set_remove(struct kv_value *set, struct span member);
+
+/* kv_set_add for a draft, which kv_draft_lay settles. `passed` is NULL, or the cursor that has just given the member.
+ */
+void kv_set_draft(struct kv_call *call, struct kv_draft *draft, struct span member, const struct kv_set_cursor *passed);
 
 void kv_set_erase(struct kv_value *set, uint64_t rank);
 

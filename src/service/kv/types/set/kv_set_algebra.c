@@ -55,7 +55,7 @@ static bool lies(const struct kv_set_cursor *cursor, struct span member, enum pr
 /* Adds those members of a set that lie in all or in none of some others. False after an answered error, as the three
  * operations below. */
 static bool gather(struct kv_call *call, const struct kv_value *set, enum presence presence, struct operands others,
-                   struct kv_value *result)
+                   struct kv_draft *result)
 {
     struct kv_set_cursor cursor = kv_set_from(set, 0);
     for (struct span member; kv_set_next(&cursor, &member);) {
@@ -65,18 +65,18 @@ static bool gather(struct kv_call *call, const struct kv_value *set, enum presen
             continue;
         if (!kv_call_room(call, member.size))
             return false;
-        (void)kv_set_add(result, member);
+        kv_set_draft(call, result, member, &cursor);
     }
     return true;
 }
 
-static bool intersect(struct kv_call *call, struct operands operands, struct kv_value *result)
+static bool intersect(struct kv_call *call, struct operands operands, struct kv_draft *result)
 {
     struct operands others = behind_smallest(operands);
     return gather(call, &operands.sets[0].set, IN_ALL, others, result);
 }
 
-static bool unite(struct kv_call *call, struct operands operands, struct kv_value *result)
+static bool unite(struct kv_call *call, struct operands operands, struct kv_draft *result)
 {
     for (size_t i = 0; i < operands.count; i++)
         if (!gather(call, &operands.sets[i].set, IN_NONE, (struct operands){0}, result))
@@ -85,7 +85,7 @@ static bool unite(struct kv_call *call, struct operands operands, struct kv_valu
 }
 
 /* Many small sets are united first, so that a large one's members are not sought in each. */
-static bool subtract(struct kv_call *call, struct operands operands, struct kv_value *result)
+static bool subtract(struct kv_call *call, struct operands operands, struct kv_draft *result)
 {
     struct operands others = {operands.sets + 1, operands.count - 1};
     uint64_t total = 0;
@@ -93,30 +93,33 @@ static bool subtract(struct kv_call *call, struct operands operands, struct kv_v
         total += kv_set_count(&operands.sets[i].set);
     if (kv_set_count(&operands.sets[0].set) * others.count <= 2 * total)
         return gather(call, &operands.sets[0].set, IN_NONE, others, result);
-    struct operand united = {.set = kv_value_fresh(call->kv, TYPE_SET)};
-    bool done = unite(call, others, &united.set);
-    united.near = items_from(&united.set.items, 0);
+    struct kv_draft all = kv_draft_begin(call->kv, TYPE_SET);
+    bool done = unite(call, others, &all);
+    kv_draft_lay(&all, NULL);
+    struct operand united = {all.value, items_from(&all.value.items, 0)};
     done = done && gather(call, &operands.sets[0].set, IN_NONE, (struct operands){&united, 1}, result);
-    kv_value_free(&united.set);
+    kv_draft_free(&all);
     return done;
 }
 
-static void combine(struct kv_call *call, bool (*operation)(struct kv_call *, struct operands, struct kv_value *))
+static void combine(struct kv_call *call, bool (*operation)(struct kv_call *, struct operands, struct kv_draft *))
 {
     bool stores = call->spec->kind == COMMAND_UPDATE;
     struct span destination = stores ? kv_call_next(call) : (struct span){0};
-    struct kv_value result = kv_value_fresh(call->kv, TYPE_SET);
+    struct kv_draft result = kv_draft_begin(call->kv, TYPE_SET);
     struct operands operands;
     bool done = operands_find(call, call->argc - stores, &operands) && operation(call, operands, &result);
     heap_free(call->kv->heap, operands.sets);
+    if (done)
+        kv_draft_lay(&result, NULL);
     if (done && stores) {
-        kv_call_count(call, (int64_t)kv_set_count(&result));
-        kv_value_store(call, destination, &result, KV_NEVER, call->spec->name);
+        kv_call_count(call, (int64_t)kv_set_count(&result.value));
+        kv_value_store(call, destination, &result.value, KV_NEVER, call->spec->name);
         return;
     }
     if (done)
-        kv_set_answer(call, &result);
-    kv_value_free(&result);
+        kv_set_answer(call, &result.value);
+    kv_draft_free(&result);
 }
 
 void kv_sinter(struct kv_call *call)

@@ -158,8 +158,9 @@ bool kv_stream_next_consumer(struct stream_walk *walk, struct stream_consumer *o
 bool kv_stream_consumer_find(const struct items *row, uint64_t group, struct span name, struct stream_consumer *out);
 struct span kv_stream_consumer_name(const struct items *row, uint64_t group, uint64_t consumer);
 void kv_stream_consumer_put(struct items *row, uint64_t group, struct stream_consumer *consumer);
-/* With its pending entries, each at O(log N); returns their number. */
-uint64_t kv_stream_consumer_erase(struct items *row, uint64_t group, const struct stream_consumer *consumer);
+/* With its pending entries, each at O(log N), or by items_sift; returns their number. */
+uint64_t kv_stream_consumer_erase(struct items *row, uint64_t group, const struct stream_consumer *consumer,
+                                  bool may_sift);
 
 struct stream_pending {
     struct stream_id id;

@@ -150,11 +150,39 @@ void kv_stream_consumer_put(struct items *row, uint64_t group, struct stream_con
     put_numbers(row, consumer_key(group, consumer->name), numbers, 3);
 }
 
-uint64_t kv_stream_consumer_erase(struct items *row, uint64_t group, const struct stream_consumer *consumer)
+static struct item_key owner_prefix(uint64_t group, uint64_t consumer)
+{
+    return key_with_number(group_prefix(STREAM_OWNED, group), consumer);
+}
+
+static bool is_of_another(const void *consumer, struct item pending)
+{
+    return value_number(pending.value, 0) != *(const uint64_t *)consumer;
+}
+
+/* Returns how many it has erased: all of the consumer's, or none if they are too few among the group's, or may be
+ * listed by time. */
+static uint64_t sift_pending(struct items *row, uint64_t group, uint64_t consumer)
+{
+    struct stream_walk all = walk_group(row, STREAM_PENDING, group);
+    struct stream_walk owned = walk_between(row, owner_prefix(group, consumer), owner_prefix(group, consumer + 1));
+    if (owned.count <= all.count / SIFTED_SHARE ||
+        kv_stream_listed(row, group, INT64_MAX).count > kv_stream_released(row, group).count)
+        return 0;
+    items_erase(row, owned.cursor.rank, owned.count);
+    if (owned.count == all.count)
+        items_erase(row, all.cursor.rank, all.count);
+    else
+        items_sift(row, all.cursor.rank, all.count, (struct item_sieve){is_of_another, &consumer});
+    return owned.count;
+}
+
+uint64_t kv_stream_consumer_erase(struct items *row, uint64_t group, const struct stream_consumer *consumer,
+                                  bool may_sift)
 {
     erase_key(row, consumer_key(group, consumer->name));
     erase_key(row, number_key(group, consumer->number));
-    for (uint64_t count = 0;; count++) {
+    for (uint64_t count = may_sift ? sift_pending(row, group, consumer->number) : 0;; count++) {
         struct stream_walk owned = kv_stream_pending(row, group, consumer->number, STREAM_ID_MIN, STREAM_ID_MAX);
         struct stream_pending pending;
         if (!kv_stream_next_pending(&owned, &pending))
@@ -168,11 +196,6 @@ uint64_t kv_stream_consumer_erase(struct items *row, uint64_t group, const struc
 static struct item_key pending_key(uint64_t group, struct stream_id id)
 {
     return key_with_id(group_prefix(STREAM_PENDING, group), id);
-}
-
-static struct item_key owner_prefix(uint64_t group, uint64_t consumer)
-{
-    return key_with_number(group_prefix(STREAM_OWNED, group), consumer);
 }
 
 static struct item_key owned_key(uint64_t group, const struct stream_pending *pending)

@@ -1,4 +1,5 @@
 /* XGROUP: making and removing groups and consumers. */
+#include "service/kv/call/kv_draft.h"
 #include "service/kv/types/stream/kv_stream_call.h"
 
 /* key group [word [options]] */
@@ -129,7 +130,8 @@ void kv_xgroup_delconsumer(struct kv_call *call)
     if (kv_stream_consumer_find(&request.stream.items, group.number, request.word, &consumer)) {
         if (!may_hold_owned(call, &request.stream, group.number, consumer.number))
             return;
-        pending = kv_stream_consumer_erase(kv_value_edit(&request.stream), group.number, &consumer);
+        pending = kv_stream_consumer_erase(kv_value_edit(&request.stream), group.number, &consumer,
+                                           kv_works_in_bulk(call->kv));
     }
     kv_value_done_quietly(&request.stream, "xgroup-delconsumer");
     kv_call_count(call, (int64_t)pending);

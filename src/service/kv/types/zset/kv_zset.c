@@ -32,13 +32,11 @@ static struct span short_write(uint8_t bytes[8], double score)
     double size = double_of(bits_of(score) & ~SIGN);
     for (unsigned decimals = 0; decimals < 4 && size * TENS[decimals] < 0x1p52; decimals++) {
         int64_t digits = (int64_t)(size * TENS[decimals] + 0.5);
-        if ((double)digits / TENS[decimals] != size)
+        if ((decimals == 0 ? (double)digits : (double)digits / TENS[decimals]) != size)
             continue;
         uint64_t number = (uint64_t)digits << 3 | bits_of(score) >> 63 << 2 | decimals;
-        size_t used = 0;
-        for (store_u64(bytes, number); number != 0; number >>= 8)
-            used++;
-        return span_of(bytes, used);
+        store_u64(bytes, number);
+        return span_of(bytes, number == 0 ? 0 : 8 - (size_t)__builtin_clzll(number) / 8);
     }
     store_u64(bytes, bits_of(score));
     return span_of(bytes, 8);
@@ -51,7 +49,9 @@ double kv_zset_short_score(struct span bytes)
     uint64_t number = 0;
     while (bytes.size > 0)
         number = number << 8 | bytes.data[--bytes.size];
-    double size = (double)(number >> 3) / TENS[number & 3];
+    double size = (double)(int64_t)(number >> 3);
+    if ((number & 3) != 0)
+        size /= TENS[number & 3];
     return (number & 4) != 0 ? -size : size;
 }
 
@@ -60,7 +60,7 @@ static bool is_indexed(const struct kv_value *zset)
     return zset->encoding == ENCODING_INDEXED;
 }
 
-static struct kv_scored scored_of(const struct kv_value *zset, struct item item)
+[[gnu::always_inline]] static inline struct kv_scored scored_of(const struct kv_value *zset, struct item item)
 {
     if (!is_indexed(zset))
         return (struct kv_scored){item.key, kv_zset_short_score(item.value)};
@@ -153,17 +153,21 @@ struct item_key kv_zset_score_key(double score)
     return kv_sorted_key(ordered(score), span_of("", 0));
 }
 
+static struct span sorted_value(double score)
+{
+    return span_of("", bits_of(score) == SIGN);
+}
+
 /* Inserts the item that gives a member its rank. */
 static void insert_ranked(struct kv_value *zset, struct kv_scored scored)
 {
     uint8_t bytes[8] = {0};
-    bool minus_zero = bits_of(scored.score) == SIGN;
     struct item_key key = {.tail = scored.member};
-    struct span value = span_of(bytes, minus_zero);
+    struct span value = sorted_value(scored.score);
     if (is_indexed(zset))
         key = kv_sorted_key(ordered(scored.score), scored.member);
     else
-        value = short_write(bytes, minus_zero ? 0 : scored.score);
+        value = short_write(bytes, scored.score == 0 ? 0 : scored.score);
     uint64_t rank = kv_zset_rank(zset, scored);
     items_insert(kv_value_edit(zset), rank, &key, value);
 }
@@ -252,6 +256,41 @@ bool kv_zset_remove(struct kv_value *zset, struct span member)
     return true;
 }
 
+/* The first and the last member of a range. */
+struct ends {
+    struct kv_scored first, last;
+};
+
+static int compare_scored(struct kv_scored one, struct kv_scored other)
+{
+    return one.score != other.score ? (one.score < other.score ? -1 : 1) : span_compare(one.member, other.member);
+}
+
+static struct kv_scored scored_of_name(struct item item)
+{
+    return (struct kv_scored){kv_key_name(item.key, NAMED_HEAD_SIZE), kv_zset_short_score(item.value)};
+}
+
+static bool lies_outside(const void *context, struct item item)
+{
+    const struct ends *ends = context;
+    struct kv_scored scored = scored_of_name(item);
+    return compare_scored(scored, ends->first) < 0 || compare_scored(scored, ends->last) > 0;
+}
+
+/* The two ends are copied, since their leaves may be joined with sifted ones. False: they are too long for that. */
+static bool sift_names(struct kv_value *zset, uint64_t rank, uint64_t count)
+{
+    uint8_t names[2][1024];
+    struct ends ends = {kv_zset_at(zset, rank), kv_zset_at(zset, rank + count - 1)};
+    if (ends.first.member.size > sizeof names[0] || ends.last.member.size > sizeof names[1])
+        return false;
+    ends.first.member.data = memcpy(names[0], ends.first.member.data, ends.first.member.size);
+    ends.last.member.data = memcpy(names[1], ends.last.member.data, ends.last.member.size);
+    items_sift(&zset->items, kv_zset_count(zset), kv_zset_count(zset), (struct item_sieve){lies_outside, &ends});
+    return true;
+}
+
 bool kv_zset_erase(struct kv_call *call, struct kv_value *zset, uint64_t rank, uint64_t count)
 {
     if (count == 0)
@@ -265,7 +304,9 @@ bool kv_zset_erase(struct kv_call *call, struct kv_value *zset, uint64_t rank, u
         !kv_meter_allows_scattered(call, zset->spot.entry, 1 + count))
         return false;
     struct items *items = kv_value_edit(zset);
-    for (uint64_t at = rank; is_indexed(zset) && at < rank + count; at++) {
+    bool has_names = is_indexed(zset) && !(count > kv_zset_count(zset) / SIFTED_SHARE && kv_works_in_bulk(call->kv) &&
+                                           sift_names(zset, rank, count));
+    for (uint64_t at = rank; has_names && at < rank + count; at++) {
         uint64_t place;
         double score;
         if (find(zset, kv_zset_at(zset, at).member, &place, &score))
@@ -275,18 +316,61 @@ bool kv_zset_erase(struct kv_call *call, struct kv_value *zset, uint64_t rank, u
     return true;
 }
 
-bool kv_zset_gather(struct kv_call *call, struct kv_value *fresh, struct kv_scored scored)
+/* ---- drafts ---- */
+
+static struct span merge_scores(const struct kv_draft *draft, size_t begin, size_t end, uint8_t bytes[8])
 {
+    double score = kv_zset_short_score(items_pile_at(&draft->pile, begin).value);
+    while (++begin < end)
+        score = draft->merge(draft->context, score, kv_zset_short_score(items_pile_at(&draft->pile, begin).value));
+    return short_write(bytes, score);
+}
+
+void kv_zset_settle(struct kv_draft *draft)
+{
+    if (draft->pile.count == 0)
+        return;
+    kv_draft_lay(draft, draft->merge != NULL ? merge_scores : NULL);
+    struct items *row = &draft->value.items, names = *row;
+    struct items_cursor cursor = items_from(&names, 0);
+    for (struct item item; items_next(&cursor, &item);) {
+        struct kv_scored scored = scored_of_name(item);
+        struct item_key key = kv_sorted_key(ordered(scored.score), scored.member);
+        items_pile_add(&draft->pile, &key, sorted_value(scored.score));
+    }
+    row->root = NULL;
+    kv_draft_lay(draft, NULL);
+    items_join(row, &names);
+}
+
+bool kv_zset_pile(struct kv_call *call, struct kv_draft *draft, struct kv_scored scored)
+{
+    uint8_t bytes[8];
+    if (!kv_draft_piles(call, draft, scored.member.size)) {
+        kv_zset_settle(draft);
+        return false;
+    }
+    struct item_key key = kv_named_key(call->kv, scored.member);
+    items_pile_add(&draft->pile, &key, short_write(bytes, scored.score));
+    return true;
+}
+
+bool kv_zset_gather(struct kv_call *call, struct kv_draft *draft, struct kv_scored scored)
+{
+    struct kv_value *fresh = &draft->value;
+    if (kv_zset_pile(call, draft, scored))
+        return kv_call_room(call, 0);
     if (!kv_call_room(call, (call->bounded ? 0 : items_bytes(&fresh->items)) + 4 * (uint64_t)scored.member.size))
         return false;
     kv_zset_insert(fresh, scored);
     return true;
 }
 
-void kv_zset_store(struct kv_call *call, struct span key, struct kv_value *fresh, const char *event)
+void kv_zset_store(struct kv_call *call, struct span key, struct kv_draft *draft, const char *event)
 {
-    kv_call_count(call, (int64_t)kv_zset_count(fresh));
-    kv_value_store(call, key, fresh, KV_NEVER, event);
+    kv_zset_settle(draft);
+    kv_call_count(call, (int64_t)kv_zset_count(&draft->value));
+    kv_value_store(call, key, &draft->value, KV_NEVER, event);
 }
 
 void kv_zset_answer(struct kv_call *call, struct kv_scored scored, enum kv_zset_shape shape)

@@ -11,7 +11,7 @@
 #ifndef LOCKSTEP_SERVICE_KV_ZSET_KV_ZSET_H
 #define LOCKSTEP_SERVICE_KV_ZSET_KV_ZSET_H
 
-#include "service/kv/call/kv_value.h"
+#include "service/kv/call/kv_draft.h"
 
 struct kv_scored {
     struct span member; /* valid until the set changes */
@@ -50,11 +50,13 @@ bool kv_zset_erase(struct kv_call *call, struct kv_value *zset, uint64_t rank, u
 void kv_zset_index(struct kv_value *zset);
 void kv_zset_pack(struct kv_value *zset);
 
-/* kv_zset_insert into a fresh set that is made out of stored ones, if there is room; else false, and OOM is the answer.
- */
-bool kv_zset_gather(struct kv_call *call, struct kv_value *fresh, struct kv_scored scored);
-/* Stores such a set, and answers its size. */
-void kv_zset_store(struct kv_call *call, struct span key, struct kv_value *fresh, const char *event);
+/* False: the draft takes no more that way. It is settled, and the member is to be put into its value. */
+bool kv_zset_pile(struct kv_call *call, struct kv_draft *draft, struct kv_scored scored);
+/* Adds a new member to a set that is made out of stored ones, if there is room; else false, and OOM is the answer. */
+bool kv_zset_gather(struct kv_call *call, struct kv_draft *draft, struct kv_scored scored);
+void kv_zset_settle(struct kv_draft *draft);
+/* Settles and stores such a set, and answers its size. */
+void kv_zset_store(struct kv_call *call, struct span key, struct kv_draft *draft, const char *event);
 
 /* ZADD, and GEOADD too (kv_zset_member.c). */
 struct kv_zadd {

@@ -6,6 +6,13 @@
 enum operation { UNION, INTERSECTION, DIFFERENCE };
 enum purpose { TO_ANSWER, TO_STORE, TO_COUNT };
 enum aggregate { SUM, LEAST, GREATEST };
+enum { FOLLOWERS_MAX = 8 };
+
+struct input {
+    struct kv_value value;
+    uint64_t count;
+    double weight;
+};
 
 struct combination {
     enum operation operation;
@@ -18,7 +25,14 @@ struct combination {
     struct items inputs;       /* their values are struct input */
     uint64_t member_count;     /* of all inputs */
     int64_t found;             /* by an intersection */
-    struct kv_value result;
+    struct kv_draft result;
+    /* While an input is walked in the order of SECTION_NAMED, cursors follow in the first few indexed ones. */
+    struct item_key named;
+    struct follower {
+        struct input input;
+        struct items_cursor cursor;
+    } followers[FOLLOWERS_MAX];
+    int64_t follower_count;
 };
 
 /* --- arguments. What returns false has answered with an error. --- */
@@ -77,12 +91,6 @@ static bool read_option(struct kv_call *call, struct combination *all)
 
 /* --- inputs of either type --- */
 
-struct input {
-    struct kv_value value;
-    uint64_t count;
-    double weight;
-};
-
 /* The smallest first, but in a difference. That is also the order in which Redis adds scores, and so rounds. */
 static void find_inputs(struct kv_call *call, struct combination *all)
 {
@@ -116,9 +124,22 @@ static double weighted(const struct combination *all, const struct input *input,
     return all->counts ? input->weight : score * input->weight;
 }
 
-/* The weighted score, which may be NaN; false when it is no member. */
-static bool input_score(const struct combination *all, int64_t place, struct span member, double *score)
+static double named_score(const struct input *input, struct item item)
 {
+    return input->value.type == TYPE_SET ? 1 : kv_zset_short_score(item.value);
+}
+
+/* The weighted score, which may be NaN; false when it is no member. */
+static bool input_score(struct combination *all, int64_t place, struct span member, double *score)
+{
+    struct follower *follower = place < all->follower_count ? &all->followers[place] : NULL;
+    if (follower != NULL && follower->input.value.encoding == ENCODING_INDEXED) {
+        struct item item;
+        if (!items_search_on(&follower->input.value.items, &follower->cursor, &all->named, &item))
+            return false;
+        *score = weighted(all, &follower->input, named_score(&follower->input, item));
+        return true;
+    }
     struct input input = input_at(all, place);
     *score = 1;
     bool has = input.value.type == TYPE_SET ? kv_set_has(&input.value, member)
@@ -132,11 +153,32 @@ static double or_zero(double score)
     return __builtin_isnan(score) ? 0 : score;
 }
 
+typedef bool taker(struct kv_call *call, struct combination *all, struct kv_scored scored);
+
+static bool walk_by_names(struct kv_call *call, struct combination *all, const struct input *input, taker *take)
+{
+    all->follower_count = (int64_t)smaller((uint64_t)all->key_count, FOLLOWERS_MAX);
+    for (int64_t i = 0; i < all->follower_count; i++) {
+        all->followers[i].input = input_at(all, i);
+        all->followers[i].cursor = items_from(&all->followers[i].input.value.items, 0);
+    }
+    struct items_cursor cursor = items_from(&input->value.items, items_count(&input->value.items) - input->count);
+    for (struct item item; items_next(&cursor, &item);) {
+        all->named.tail = item.key;
+        struct kv_scored scored = {kv_key_name(item.key, NAMED_HEAD_SIZE),
+                                   or_zero(weighted(all, input, named_score(input, item)))};
+        if (!kv_meter_allows_work(call, 0) || !take(call, all, scored))
+            return false;
+    }
+    return true;
+}
+
 /* Hands over the members of an input, with weighted scores, until that returns false; then so does this. */
-static bool input_walk(struct kv_call *call, struct combination *all, int64_t place,
-                       bool (*take)(struct kv_call *, struct combination *, struct kv_scored))
+static bool input_walk(struct kv_call *call, struct combination *all, int64_t place, taker *take)
 {
     struct input input = input_at(all, place);
+    if (all->operation != UNION && place == 0 && input.value.encoding == ENCODING_INDEXED && kv_works_in_bulk(call->kv))
+        return walk_by_names(call, all, &input, take);
     struct kv_set_cursor cursor = kv_set_from(&input.value, 0);
     struct kv_scored scored = {.score = 1};
     while (input.value.type == TYPE_SET ? kv_set_next(&cursor, &scored.member)
@@ -149,8 +191,9 @@ static bool input_walk(struct kv_call *call, struct combination *all, int64_t pl
 
 /* --- what is done with a member --- */
 
-static double aggregate(const struct combination *all, double so_far, double score)
+static double aggregate(const void *context, double so_far, double score)
 {
+    const struct combination *all = context;
     if (all->aggregate == SUM)
         return or_zero(so_far + score);
     return (all->aggregate == LEAST ? score < so_far : score > so_far) ? score : so_far;
@@ -159,16 +202,19 @@ static double aggregate(const struct combination *all, double so_far, double sco
 static bool merge(struct kv_call *call, struct combination *all, struct kv_scored scored)
 {
     double so_far;
-    if (!kv_zset_score(&all->result, scored.member, &so_far))
+    if (kv_zset_pile(call, &all->result, scored))
+        return true;
+    if (!kv_zset_score(&all->result.value, scored.member, &so_far))
         return kv_zset_gather(call, &all->result, scored);
-    (void)kv_zset_put(&all->result, scored.member, aggregate(all, so_far, scored.score));
+    (void)kv_zset_put(&all->result.value, scored.member, aggregate(all, so_far, scored.score));
     return true;
 }
 
 static bool strike(struct kv_call *call, struct combination *all, struct kv_scored scored)
 {
     (void)call;
-    (void)kv_zset_remove(&all->result, scored.member);
+    kv_zset_settle(&all->result);
+    (void)kv_zset_remove(&all->result.value, scored.member);
     return true;
 }
 
@@ -218,21 +264,26 @@ static void combine(struct kv_call *call, enum operation operation, enum purpose
     if (!kv_call_room(call, 4 * sizeof(struct input) * (uint64_t)all.key_count))
         return;
     find_inputs(call, &all);
-    all.result = kv_value_fresh(call->kv, TYPE_ZSET);
-    kv_zset_index(&all.result);
+    all.result = kv_draft_begin(call->kv, TYPE_ZSET);
+    all.result.merge = aggregate;
+    all.result.context = &all;
+    struct kv_value *result = &all.result.value;
+    kv_zset_index(result);
     bool whole = compute(call, &all);
     items_clear(&all.inputs);
+    if (whole)
+        kv_zset_settle(&all.result);
     if (whole && purpose == TO_STORE) {
-        kv_zset_pack(&all.result);
+        kv_zset_pack(result);
         kv_zset_store(call, target, &all.result, call->spec->name);
         return;
     }
     if (purpose == TO_COUNT && call->kv->meter.end == METER_GOES_ON)
         kv_call_count(call, all.found);
     else if (whole)
-        (void)kv_zset_answer_slice(call, &all.result, (struct kv_zset_slice){.count = kv_zset_count(&all.result)},
+        (void)kv_zset_answer_slice(call, result, (struct kv_zset_slice){.count = kv_zset_count(result)},
                                    kv_zset_shape(call, all.with_scores));
-    kv_value_free(&all.result);
+    kv_draft_free(&all.result);
 }
 
 void kv_zunion(struct kv_call *call)

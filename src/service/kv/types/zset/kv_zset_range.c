@@ -166,7 +166,8 @@ void kv_zrangestore(struct kv_call *call)
 {
     struct span target = kv_call_next(call);
     struct range range = {.by = BY_RANK};
-    struct kv_value zset, result = kv_value_fresh(call->kv, TYPE_ZSET);
+    struct kv_value zset;
+    struct kv_draft result = kv_draft_begin(call->kv, TYPE_ZSET);
     if (!read_query(call, &range, &zset))
         return;
     struct kv_zset_slice slice = slice_of(&zset, &range);
@@ -175,7 +176,7 @@ void kv_zrangestore(struct kv_call *call)
     struct items_cursor cursor = items_from(&zset.items, slice.rank);
     for (struct kv_scored scored; slice.count-- > 0 && kv_zset_next(&zset, &cursor, &scored);) {
         if (!kv_zset_gather(call, &result, scored)) {
-            kv_value_free(&result);
+            kv_draft_free(&result);
             return;
         }
     }
