@@ -170,14 +170,15 @@ def measure(bench: Bench, own: type[System], peers: list[type[System]]) -> None:
                  for row, value, times in time_rows(bench, servers) if len(times) > 1]
     if not found:
         raise Failure(f"no row of the section every-command matches '{bench.options.only}'")
-    ratios = [each[0] for each in found]
+    ratios, worst = [each[0] for each in found], bench.options.worst
     bench.section(
         "Every command",
         "Microseconds of the server's processor time for a request in a pipeline, with the work that it does "
         "afterwards. Every server is a single one that syncs its log. Against the cheaper peer, the geometric mean is "
         f"{statistics.geometric_mean(ratios):.2f}, and {sum(ratio > GOAL for ratio in ratios)} of {len(ratios)} rows "
-        f"are above {GOAL}.",
+        f"are above {GOAL}." + (f" These are the worst {worst}, and `--sections every-command` prints all. "
+                                "`--only PATTERN` chooses rows." if worst else ""),
         ["request", "value", *names, "ratio"],
         [[f"`{re.sub('[{}]', '', row.rpartition(' ; ')[2])}`", value,
           *(f"{times[name]:,.2f}" if name in times else "" for name in names), f"{ratio:.2f}"]
-         for ratio, row, value, times in sorted(found, key=lambda each: -each[0])])
+         for ratio, row, value, times in sorted(found, key=lambda each: -each[0])[:worst]])
