@@ -208,6 +208,16 @@ static void client_send(struct client *client)
     client_sent(client, &transfer);
 }
 
+/* An error shows again at the next send. */
+size_t clients_send_now(void *door, struct span bytes)
+{
+    const struct client *client = client_of(door);
+    if (client->tls != NULL || client->blocked || client->closed)
+        return 0;
+    ssize_t count = wire_send(client->fd, NULL, bytes.data, bytes.size);
+    return count > 0 ? (size_t)count : 0;
+}
+
 /* Not to be told again within ten seconds. */
 static bool due(int64_t *told_ns)
 {

@@ -54,6 +54,8 @@ const struct tls_lobby *clients_lobby(const struct clients *clients);
 struct client_ports *clients_ports(struct clients *clients);
 /* The socket of a client, which is the caller's from now on; -1 for TLS, whose state cannot leave the process. */
 int clients_give(struct connection *connection);
+/* front_host.send_now. TLS would have to be given the same bytes again, and so sends nothing. */
+size_t clients_send_now(void *door, struct span bytes);
 /* Takes a plain socket that another process has accepted. NULL: it is closed, as this one would not let it in. */
 struct connection *clients_adopt(struct clients *clients, int fd);
 /* After the poll: reads those that it has found ready. These two take NULL for a node without ports. */

@@ -323,6 +323,7 @@ static int make_front(struct real_host *host, char *why, size_t why_size)
     front.parameter_count = options->parameter_count;
     front.host = (struct front_host){.context = host,
                                      .clock_ns = front_clock,
+                                     .send_now = clients_send_now,
                                      .tls = &host_tls_door,
                                      .look = front_look,
                                      .figures = host_print_figures,

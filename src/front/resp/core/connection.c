@@ -19,6 +19,7 @@ enum {
     ANSWER_SMALL = 256,        /* bytes: always finds room in the output */
     ANSWER_GUESSED = 1 << 20,  /* size of a connection's first answer, before it is known */
     OUTPUT_KEPT_MAX = 65536,   /* of an emptied output buffer that is kept for the next answers */
+    SENT_NOW_MIN = 32768,      /* of an answer that is dearer to copy than to send by itself */
     COOKIE_SEQUENCE_BITS = 24, /* slots are far fewer: see front_create */
     COOKIE_PLACE_BITS = 20,
 };
@@ -261,12 +262,27 @@ void connection_acknowledge(struct connection *connection)
         connection_break_slow(connection);
 }
 
+/* Gives a long string to the socket from where the node has built it, behind the little that may wait. Returns what is
+ * left of it. */
+static struct span send_now(struct connection *connection, struct span value)
+{
+    size_t (*send)(void *, struct span) = connection->front->options.host.send_now;
+    struct span waiting = connection_output(connection);
+    if (send == NULL || connection->embedded || connection->of_route || waiting.size >= SENT_NOW_MIN)
+        return value;
+    if (waiting.size > 0)
+        connection_output_sent(connection, send(connection->host_data, waiting));
+    size_t sent = connection->output.size == 0 ? send(connection->host_data, value) : 0;
+    connection->front->counters.bytes_out += sent;
+    connection->bytes_out += sent;
+    return span_from(value, sent);
+}
+
 static void write_output(struct connection *connection, const struct slot *slot, struct span value, bool resp3)
 {
     if (connection->broken || connection->gone)
         return;
     char text[ANSWER_SMALL];
-    size_t before = connection->output.size;
     value = answer_to_send(connection, slot, value, text);
     if (connection->embedded && value.size > 0 && value.data[0] == '>') {
         connection_acknowledge(connection);
@@ -275,8 +291,18 @@ static void write_output(struct connection *connection, const struct slot *slot,
         return;
     }
     bool owed = is_owed(slot, value);
-    if (!append_output(connection, value, resp3, slot != NULL && slot->meaning == MEANING_EXEC) &&
-        !append_output(connection, dropped_answer(connection, text), true, false)) {
+    size_t whole = value.size;
+    /* A longer one is moved, so that it is not in memory twice. */
+    if (whole >= SENT_NOW_MIN && whole <= HEAP_MOVE_PIECE_BYTES && slot != NULL && (resp3 || value.data[0] == '$'))
+        value = send_now(connection, value);
+    size_t before = connection->output.size;
+    bool is_begun = value.size < whole;
+    if (is_begun && value.size == 0) {
+        output_changed(connection);
+        return;
+    }
+    if (!append_output(connection, value, resp3 || is_begun, slot != NULL && slot->meaning == MEANING_EXEC) &&
+        (is_begun || !append_output(connection, dropped_answer(connection, text), true, false))) {
         connection_break_slow(connection);
         return;
     }

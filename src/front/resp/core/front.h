@@ -72,6 +72,9 @@ struct front_host {
     int64_t (*clock_ns)(void *context);
     /* The same for the age of a copy alone (consistency/freshness.h); else clock_ns tells that. */
     int64_t (*age_clock_ns)(void *context);
+    /* Sends what the socket of an accepted connection takes at once, and returns how much that is. It may always be 0,
+     * and must not call the front. */
+    size_t (*send_now)(void *host_data, struct span bytes);
     void (*look)(void *context, struct front_process *out);
     /* Appends members to the JSON object of LOCKSTEP STATUS, each behind a comma. */
     void (*figures)(void *context, struct buffer *out);

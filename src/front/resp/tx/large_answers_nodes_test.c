@@ -1,6 +1,8 @@
 /* Transactions and waiting commands with large answers, at three whole nodes. */
 #include "front/resp/groups/groups_nodes_test.h"
 
+#include "base/compare.h"
+
 enum { LARGE = 100000 }; /* more than SERVICE_ANSWER_KEPT_MAX */
 
 static void hears_large(struct connection *connection)
@@ -130,6 +132,43 @@ static void the_waiter_that_comes_second_keeps_the_rest_of_its_timeout(void **st
     }
 }
 
+static struct {
+    uint8_t bytes[5 * LARGE];
+    size_t size, size_max;
+} socket_bytes;
+
+static size_t send_now(void *, struct span bytes)
+{
+    size_t size = smaller(bytes.size, socket_bytes.size_max - socket_bytes.size);
+    memcpy(socket_bytes.bytes + socket_bytes.size, bytes.data, size);
+    socket_bytes.size += size;
+    return size;
+}
+
+/* The socket takes nothing, a part of what waits, a part of the first long answer, both, or all. */
+static void answers_that_are_sent_at_once_stay_whole_and_in_order(void **)
+{
+    static const size_t rooms[] = {0, 3, 7, 12, LARGE, LARGE + 18, 2 * LARGE + 40, 4 * LARGE};
+    static uint8_t expected[sizeof socket_bytes.bytes];
+    make_two_groups();
+    struct connection *client = connect_to(1);
+    fronts[1]->options.host.send_now = send_now;
+    for (size_t i = 0; i < sizeof rooms / sizeof rooms[0]; i++) {
+        socket_bytes.size = socket_bytes.size_max = 0;
+        ask(client, "SETRANGE k 99999 x", ":100000");
+        socket_bytes.size_max = rooms[i];
+        send_to(client, "PING;GET k;STRLEN k;GETDEL k;GET k");
+        pass(200);
+        assert_int_equal(socket_bytes.size, smaller(rooms[i], 2 * LARGE + 38));
+        socket_bytes.size_max = sizeof socket_bytes.bytes;
+        connection_output_sent(client, send_now(NULL, connection_output(client)));
+        assert_int_equal(socket_bytes.size, 2 * LARGE + 43);
+        if (i == 0)
+            memcpy(expected, socket_bytes.bytes, socket_bytes.size);
+        assert_memory_equal(socket_bytes.bytes, expected, socket_bytes.size);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -139,6 +178,7 @@ int main(void)
         cmocka_unit_test_teardown(a_waiter_gets_whatever_is_within_its_limit, tear_down),
         cmocka_unit_test_teardown(an_element_over_the_limit_stays, tear_down),
         cmocka_unit_test_teardown(the_waiter_that_comes_second_keeps_the_rest_of_its_timeout, tear_down),
+        cmocka_unit_test_teardown(answers_that_are_sent_at_once_stay_whole_and_in_order, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
