@@ -12,7 +12,8 @@
  *                        TRANSFER_PIECE     The keys are staged. They lie in the databases, but are hidden.
  *     TRANSFER_CLOSE                        Updates of the slice are refused, and its waiters are handed back. Open
  *                                           transactions that hold a key of it are aborted; prepared ones are awaited.
- *                        TRANSFER_PIECE     The keys that have changed since they were read.
+ *                        TRANSFER_PIECE     The keys that have changed since they were read; of a large value, only
+ *                                           its changes.
  *                        TRANSFER_SEAL      It confirms the number of the pieces and their digest.
  *     TRANSFER_DECIDE                       The decision: from this entry on the giver refuses the keys.
  *                        TRANSFER_ADOPT     It owns the keys. Its time and fencing token become at least the giver's.
@@ -35,6 +36,7 @@
  *     transfer_take.c     the receiver's steps
  *     transfer_end.c      dropping keys; the end
  *     transfer_outflow.c  reading a slice at the giver's leader
+ *     transfer_patch.c    what has changed of a large value since it was read
  *     transfer_stage.c    storing its frames at the receiver */
 #ifndef LOCKSTEP_SERVICE_KV_TRANSFER_TRANSFER_H
 #define LOCKSTEP_SERVICE_KV_TRANSFER_TRANSFER_H

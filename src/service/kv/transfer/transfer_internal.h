@@ -17,7 +17,13 @@
  *   GONE   = u8 database, key
  *   FOUNDED has no body. It follows the settings and functions
  *
- * Before LEVEL_RECORDS the first three have other numbers, and records of old forms. */
+ * Before LEVEL_RECORDS the first three have other numbers, and records of old forms. From LEVEL_PATCHES on, these
+ * change a value that is staged already (transfer_patch.h):
+ *
+ *   REOPEN    = u64 database, u64 count of its items, key. The key goes, and its items count as having come ahead
+ *   SPLICE    = u64 rank, u64 count, items. They replace so many of those that have come ahead
+ *   OVERWRITE = u64 database, u64 size of the string, i64 its next deadline, u32 size, key, and any number of
+ *               u64 offset, u32 size, bytes */
 #ifndef LOCKSTEP_SERVICE_KV_TRANSFER_TRANSFER_INTERNAL_H
 #define LOCKSTEP_SERVICE_KV_TRANSFER_TRANSFER_INTERNAL_H
 
@@ -51,7 +57,17 @@ enum frame_kind {
     FRAME_ITEMS,
     FRAME_ENTRY,
     FRAME_LOCK,
+    FRAME_REOPEN,
+    FRAME_SPLICE,
+    FRAME_OVERWRITE,
 };
+enum { LEVEL_PATCHES = 12 }; /* TEMPORARY */
+
+/* Gives the frame that begins at that place all bytes behind it. */
+static inline void frame_end(struct buffer *frames, size_t place)
+{
+    store_u32(frames->data + place, (uint32_t)(frames->size - place - ARGUMENT_HEADER_SIZE));
+}
 
 static inline enum kv_record_form frame_form(unsigned kind)
 {
@@ -109,8 +125,8 @@ bool leftovers_drop_some(struct kv *kv);
 
 /* --- transfer_stage.c --- */
 
-/* False: a frame is malformed, or there is no room. Those before it have been staged. */
-bool stage_frames(struct kv *kv, struct span frames);
+/* Returns an error, or NULL. The frames before the one that fails have been staged. */
+const char *stage_frames(struct kv *kv, struct span frames);
 /* Drops a staged lock or record of ONCE, by the giver's name for it. */
 void stage_drop_own(struct kv *kv, struct span name);
 

@@ -4,6 +4,9 @@
  * and is sent again. Locks and records of ONCE have no such index, so all of the transfer's are listed as due from the
  * beginning, in the order of their slots. A long row is sent from a copy, which shares its blocks.
  *
+ * Of a large value that is due, only the changes are sent (transfer_patch.h). It may have taken long to send, so the
+ * first pass is repeated for as long as it gets much shorter. Little is then left for the time in which writers wait.
+ *
  * Only this member does any of that, so it must not count as the work of a command. */
 #include "service/kv/transfer/transfer_outflow.h"
 
@@ -11,6 +14,7 @@
 #include "service/kv/lock/kv_lock.h"
 #include "service/kv/shard/kv_slots.h"
 #include "service/kv/transfer/transfer_internal.h"
+#include "service/kv/transfer/transfer_patch.h"
 #include "upgrade/service_frames.h"
 
 enum { STEP_KEYS = 4096, DUE_HEAD_SIZE = 3, OWN_ENTRY_BYTES = 256 /* about */ };
@@ -27,7 +31,8 @@ struct outflow {
     uint64_t attempt;
     uint32_t slot, db;
     uint64_t hash;
-    uint64_t pass_due; /* so many due keys are still sent in that pass */
+    uint64_t pass_due;                      /* so many due keys are still sent in that pass */
+    uint64_t pass_bytes, former_pass_bytes; /* that it has sent, and that it had when it was last repeated */
 
     struct buffer frames; /* from `sent` on they are in no piece yet */
     size_t sent;
@@ -35,6 +40,7 @@ struct outflow {
     struct items row;
     struct kv_record_position at;
     struct buffer head;
+    struct patches patches;
 };
 
 void outflow_end(struct kv *kv)
@@ -46,6 +52,7 @@ void outflow_end(struct kv *kv)
     items_clear(&flow->due);
     items_clear(&flow->row);
     kv->pool.usage = usage;
+    patches_forget(kv, &flow->patches);
     buffer_free(&flow->frames);
     buffer_free(&flow->head);
     heap_free(kv->heap, flow);
@@ -56,6 +63,8 @@ void outflow_make_room(struct kv *kv)
 {
     if (kv->outflow != NULL && kv->outflow->row.root != NULL)
         outflow_end(kv);
+    if (kv->outflow != NULL)
+        patches_forget(kv, &kv->outflow->patches);
 }
 
 /* ---- due keys ---- */
@@ -140,6 +149,7 @@ enum outflow_result outflow_prepare(struct kv *kv)
         *kv->outflow = (struct outflow){.number = kv->shard.transfer.number,
                                         .due.pool = &kv->pool,
                                         .row.pool = &kv->pool,
+                                        .patches = {.bases.pool = &kv->pool, .old.pool = &kv->pool},
                                         .frames.heap = kv->heap,
                                         .head.heap = kv->heap};
     }
@@ -220,7 +230,9 @@ void outflow_begin_slice(struct kv *kv)
     flow->slot = transfer->slice_first;
     flow->db = 0;
     flow->hash = 0;
-    flow->pass_due = UINT64_MAX;
+    flow->pass_due = flow->former_pass_bytes = UINT64_MAX;
+    flow->pass_bytes = 0;
+    patches_forget(kv, &flow->patches);
 }
 
 void outflow_skip_keys(struct kv *kv)
@@ -249,7 +261,7 @@ static size_t begin_frame(struct outflow *flow, struct span head)
 static void end_frame(struct outflow *flow, size_t place)
 {
     if (!flow->has_failed)
-        store_u32(flow->frames.data + place, (uint32_t)(flow->frames.size - place - ARGUMENT_HEADER_SIZE));
+        frame_end(&flow->frames, place);
 }
 
 /* Writes a frame with the row's next items, and lets go of the row after the last. */
@@ -271,10 +283,23 @@ static void write_row(struct kv *kv, size_t size)
         items_clear(&flow->row);
 }
 
-/* Of a row it only takes a copy, for write_row. */
-static void write_entry(struct kv *kv, uint32_t db, const struct entry *entry)
+/* The row's record follows when all its changes have been written. */
+static void write_changes(struct kv *kv, size_t size, uint32_t *left)
 {
     struct outflow *flow = kv->outflow;
+    flow->has_failed |= patch_go_on(kv, &flow->patches, &flow->row, size, left, &flow->frames) == PATCH_FAILED;
+}
+
+/* Of a row it only takes a copy, for write_row and write_changes. */
+static void write_entry(struct kv *kv, uint32_t db, const struct entry *entry, size_t size)
+{
+    struct outflow *flow = kv->outflow;
+    enum patch_result patch = db != KV_OWN
+                                  ? patch_begin(kv, &flow->patches, db, entry_key(entry), entry, size, &flow->frames)
+                                  : PATCH_NONE;
+    flow->has_failed |= patch == PATCH_FAILED;
+    if (patch == PATCH_WRITTEN || patch == PATCH_FAILED)
+        return;
     bool is_lock = db == KV_OWN && kv_lock_name_in(entry_key(entry), &(struct span){0});
     uint8_t head[9] = {upgrade_frame(kv, is_lock ? FRAME_LOCK : FRAME_ENTRY)};
     store_u64(head + 1, is_lock ? (uint64_t)kv->now_ns : db);
@@ -292,16 +317,17 @@ static void write_entry(struct kv *kv, uint32_t db, const struct entry *entry)
     flow->has_failed |= !kv_record_write(&record, &flow->head);
     if (!flow->has_failed)
         flow->row = items_copy(&record.value.row);
-    flow->at = (struct kv_record_position){0};
+    flow->at = (struct kv_record_position){.rank = patch == PATCH_BEGUN ? items_count(&flow->row) : 0};
 }
 
-static void write_key(struct kv *kv, uint32_t db, struct span key)
+static void write_key(struct kv *kv, uint32_t db, struct span key, size_t size)
 {
     const struct entry *entry = kv_store_find(kv, db, key).block;
     if (entry != NULL) {
-        write_entry(kv, db, entry);
+        write_entry(kv, db, entry, size);
         return;
     }
+    (void)patch_begin(kv, &kv->outflow->patches, db, key, NULL, size, NULL);
     size_t place = begin_frame(kv->outflow, span_of((uint8_t[]){FRAME_GONE, (uint8_t)db}, 2));
     put(kv->outflow, &kv->outflow->frames, key.data, key.size);
     end_frame(kv->outflow, place);
@@ -319,7 +345,7 @@ static bool write_shared(struct kv *kv)
     const struct entry *entry = flow->shared < count ? kv_store_find(kv, KV_OWN, span_string(rows[flow->shared])).entry
                                                      : NULL;
     if (entry != NULL)
-        write_entry(kv, KV_OWN, entry);
+        write_entry(kv, KV_OWN, entry, 0);
     if (flow->shared++ == count)
         (void)begin_frame(flow, span_of(&(uint8_t){FRAME_FOUNDED}, 1));
     return true;
@@ -344,8 +370,8 @@ static bool write_stored(struct kv *kv, size_t size, uint32_t *left)
                 return true;
             add_due(kv, flow->slot, flow->db, entry_key(entry));
         } else if (transfer_slice_has(transfer, entry_key(entry), flow->slot)) {
-            write_entry(kv, flow->db, entry);
-            if (flow->row.root != NULL)
+            write_entry(kv, flow->db, entry, size);
+            if (flow->row.root != NULL && flow->patches.old.root == NULL)
                 write_row(kv, size);
         }
         *left -= *left > 0;
@@ -357,19 +383,25 @@ static bool write_stored(struct kv *kv, size_t size, uint32_t *left)
 }
 
 /* A key that keeps changing must not keep the first pass from ending, so that sends only as many as it has found. */
-static bool write_due(struct kv *kv, bool first_pass, uint32_t *left)
+static bool write_due(struct kv *kv, size_t size, bool first_pass, uint32_t *left)
 {
     const struct kv_transfer *transfer = &kv->shard.transfer;
     struct outflow *flow = kv->outflow;
     uint64_t of_slice = due_count(flow, transfer->slice_first, transfer->slice_end);
     uint64_t of_all = due_count(flow, SLOT_COUNT, SLOT_COUNT + 1);
+    if (flow->pass_due == 0 && items_count(&flow->patches.bases) > 0 && flow->pass_bytes > size &&
+        flow->pass_bytes < flow->former_pass_bytes / 4 * 3) {
+        flow->former_pass_bytes = flow->pass_bytes;
+        flow->pass_bytes = 0;
+        flow->pass_due = UINT64_MAX;
+    }
     if (flow->pass_due == UINT64_MAX)
         flow->pass_due = of_slice + of_all;
     if (of_slice + of_all == 0 || (first_pass && flow->pass_due == 0))
         return false;
     uint64_t rank = due_rank(flow, of_all > 0 ? SLOT_COUNT : transfer->slice_first);
     struct span name = items_at(&flow->due, rank).key;
-    write_key(kv, name.data[2], kv_key_name(name, DUE_HEAD_SIZE));
+    write_key(kv, name.data[2], kv_key_name(name, DUE_HEAD_SIZE), size);
     items_erase(&flow->due, rank, 1);
     flow->pass_due -= flow->pass_due > 0;
     --*left;
@@ -383,9 +415,11 @@ static enum outflow_result fill(struct kv *kv, size_t size, bool first_pass)
         flow->has_failed = !heap_has_room(kv->heap, KV_ROOM_MIN);
         if (flow->has_failed || left == 0)
             return OUTFLOW_BUSY;
-        if (flow->row.root != NULL)
+        if (flow->patches.old.root != NULL)
+            write_changes(kv, size, &left);
+        else if (flow->row.root != NULL)
             write_row(kv, size);
-        else if (!write_shared(kv) && !write_stored(kv, size, &left) && !write_due(kv, first_pass, &left))
+        else if (!write_shared(kv) && !write_stored(kv, size, &left) && !write_due(kv, size, first_pass, &left))
             return OUTFLOW_DONE;
     }
     return OUTFLOW_BUSY;
@@ -406,7 +440,10 @@ enum outflow_result outflow_read(struct kv *kv, size_t size, bool first_pass, st
         flow->sent = 0;
         result = fill(kv, size < FILL_PARTS ? 1 : size / FILL_PARTS, first_pass);
         kv->pool.usage = usage;
+        flow->pass_bytes += flow->frames.size;
     }
+    if (result == OUTFLOW_DONE && !first_pass)
+        patches_forget(kv, &flow->patches);
     size_t left = flow->frames.size - flow->sent;
     if (flow->has_failed || left == 0)
         return flow->has_failed ? OUTFLOW_FAILED : result;

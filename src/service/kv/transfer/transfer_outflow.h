@@ -34,7 +34,7 @@ uint64_t outflow_client_commands(const struct kv *kv);
 /* Must be called after an attempt that has failed. It does nothing if there is no outflow. */
 void outflow_end(struct kv *kv);
 /* For kv_make_room, within a delivery. A long row that is being sent may be the last copy of a deleted key, so this
- * ends an outflow that has one. Its attempt then fails. */
+ * ends an outflow that has one. Its attempt then fails. Any other outflow forgets its bases (transfer_patch.h). */
 void outflow_make_room(struct kv *kv);
 
 #endif

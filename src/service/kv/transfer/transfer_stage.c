@@ -2,10 +2,13 @@
  *
  * A key goes straight into its database, where it is hidden until the slice is adopted. So adopting takes the same time
  * for any number of keys. It gets the receiver's index as its version. */
+#include "base/compare.h"
 #include "base/panic.h"
 #include "service/kv/lock/kv_lock.h"
 #include "service/kv/once/kv_once_move.h"
 #include "service/kv/transfer/transfer_internal.h"
+
+static const char malformed[] = "ERR a malformed piece of a transfer";
 
 static bool is_of_slice(const struct kv *kv, struct span key, uint32_t slot)
 {
@@ -150,6 +153,79 @@ static bool stage_items(struct kv *kv, struct span body, enum kv_record_form for
     return is_sound;
 }
 
+/* ---- changes of staged values ---- */
+
+/* Only expiry changes a staged value, and that only removes. So one that has its size is as it was sent. */
+static const char expired[] = "TRYAGAIN a large value has expired, or lost fields, while it was being copied";
+
+static const char *reopen(struct kv *kv, uint32_t db, uint64_t count, struct span key)
+{
+    if (!is_of_slice(kv, key, slot_of_key(key)) || kv_row_count(kv, TRANSFER_VALUE) > 0)
+        return malformed;
+    struct spot spot = kv_store_find(kv, db, key);
+    struct items row = {&kv->pool, entry_items_view(kv, spot.block).root};
+    if (count == 0 || items_count(&row) != count)
+        return expired;
+    row = items_copy(&row);
+    invariant(kv_store_drop(kv, &spot) == NULL, "KV-TRANSFER the heap has the room that the limit of the data leaves");
+    struct kv_value ahead = kv_value_own(kv, TRANSFER_VALUE);
+    *kv_value_edit(&ahead) = row;
+    kv_value_done(&ahead, NULL);
+    return NULL;
+}
+
+/* A running checkpoint may share the blocks, so a few bytes may need the room of several. */
+static const char *splice(struct kv *kv, uint64_t rank, uint64_t count, struct span items)
+{
+    kv_make_room(kv, items.size);
+    struct kv_value ahead = kv_value_own(kv, TRANSFER_VALUE);
+    if (count > items_count(&ahead.items) || rank > items_count(&ahead.items) - count)
+        return malformed;
+    struct items *row = kv_value_edit(&ahead);
+    items_erase(row, rank, count);
+    for (struct item item; kv_record_next_item(&items, RECORD_FORM, &item);)
+        items_insert(row, rank++, &(struct item_key){.tail = item.key}, item.value);
+    kv_value_done(&ahead, NULL);
+    return items.size == 0 ? NULL : malformed;
+}
+
+static const char *overwrite(struct kv *kv, uint32_t db, uint64_t size, struct span body)
+{
+    const uint8_t *deadline = span_take(&body, 8), *offset;
+    struct span key, bytes;
+    if (deadline == NULL || !argument_next(&body, &key) || !is_of_slice(kv, key, slot_of_key(key)))
+        return malformed;
+    struct spot spot = kv_store_find(kv, db, key);
+    int64_t deadline_ms = (int64_t)load_u64(deadline);
+    if (spot.entry == NULL || spot.entry->type != TYPE_STRING || entry_value_size(spot.entry) != size ||
+        deadline_ms <= kv->now_ms)
+        return expired;
+    kv_make_room(kv, size + body.size);
+    const char *error = kv_store_set_deadline(kv, &spot, deadline_ms, UINT64_MAX);
+    while (error == NULL && body.size > 0) {
+        if ((offset = span_take(&body, 8)) == NULL || !argument_next(&body, &bytes) || load_u64(offset) > size ||
+            load_u64(offset) + bytes.size > ENTRY_VALUE_SIZE_MAX)
+            return malformed;
+        size = larger(size, load_u64(offset) + bytes.size);
+        if ((error = kv_store_resize(kv, &spot, size, load_u64(offset), bytes.size, UINT64_MAX)) == NULL)
+            memcpy(entry_string_bytes(kv, spot.entry) + load_u64(offset), bytes.data, bytes.size);
+    }
+    invariant(error == NULL, "KV-TRANSFER the heap has the room that the limit of the data leaves");
+    return NULL;
+}
+
+static const char *stage_patch(struct kv *kv, unsigned kind, struct span body)
+{
+    const uint8_t *head = span_take(&body, 16);
+    if (head == NULL || (kind != FRAME_SPLICE && load_u64(head) >= KV_DATABASES))
+        return malformed;
+    if (kind == FRAME_SPLICE)
+        return splice(kv, load_u64(head), load_u64(head + 8), body);
+    return (kind == FRAME_REOPEN ? reopen : overwrite)(kv, load_u32(head), load_u64(head + 8), body);
+}
+
+/* ---- frames ---- */
+
 static bool found(struct kv *kv)
 {
     kv->shard.transfer.founded = true;
@@ -177,13 +253,16 @@ static bool stage_frame(struct kv *kv, unsigned kind, struct span body)
     }
 }
 
-bool stage_frames(struct kv *kv, struct span frames)
+const char *stage_frames(struct kv *kv, struct span frames)
 {
-    bool is_sound = true;
+    const char *error = NULL;
     kv_make_room(kv, frames.size);
-    for (struct span body; is_sound && frames.size > 0;) {
+    for (struct span body; error == NULL && frames.size > 0;) {
         const uint8_t *kind = argument_next(&frames, &body) ? span_take(&body, 1) : NULL;
-        is_sound = kind != NULL && stage_frame(kv, *kind, body);
+        if (kind != NULL && *kind >= FRAME_REOPEN && *kind <= FRAME_OVERWRITE)
+            error = stage_patch(kv, *kind, body);
+        else if (kind == NULL || !stage_frame(kv, *kind, body))
+            error = malformed;
     }
-    return is_sound;
+    return error;
 }

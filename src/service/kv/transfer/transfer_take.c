@@ -80,7 +80,7 @@ static void keep_fragment(struct kv *kv, struct span fragment)
 }
 
 /* A large string or item is in memory twice for a moment, as it is when a client writes it. */
-static bool stage_fragments(struct kv *kv, struct span last)
+static const char *stage_fragments(struct kv *kv, struct span last)
 {
     const struct items rest = kv_row_items(kv, TRANSFER_REST);
     struct items_cursor cursor = items_from(&rest, 0);
@@ -93,9 +93,9 @@ static bool stage_fragments(struct kv *kv, struct span last)
     (void)buffer_append(&whole, last.data, last.size);
     kv_row_clear(kv, TRANSFER_REST);
     kv_collect(kv, UINT64_MAX);
-    bool is_staged = stage_frames(kv, buffer_span(&whole));
+    const char *error = stage_frames(kv, buffer_span(&whole));
     buffer_free(&whole);
-    return is_staged;
+    return error;
 }
 
 /* `count` is the number of earlier pieces, and `verb` is 1 for a fragment. Clients go on writing during an attempt, so
@@ -117,8 +117,8 @@ void kv_transfer_piece(struct kv_call *call)
     (void)ask_for(kv, piece.size);
     if (error == NULL && words.verb != 0)
         keep_fragment(kv, piece);
-    else if (error == NULL && !(kv_row_count(kv, TRANSFER_REST) > 0 ? stage_fragments : stage_frames)(kv, piece))
-        error = "ERR a malformed piece of a transfer";
+    else if (error == NULL)
+        error = (kv_row_count(kv, TRANSFER_REST) > 0 ? stage_fragments : stage_frames)(kv, piece);
     transfer->pieces++;
     transfer->digest = crc32c((uint32_t)transfer->digest, piece.data, piece.size);
     transfer->until_ms = kv->now_ms + SLICE_PATIENCE_MS;
