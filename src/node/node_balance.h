@@ -57,6 +57,7 @@ enum goal_kind {
     GOAL_SCATTER,          /* the keys of that group's prefix are to return to the ordinary shards: any byte */
     GOAL_STOP,             /* the transfers up to that number are to end early: any byte */
     GOAL_HALTED,           /* from LEVEL_STAYING_KEYS on: the first split was given up; any byte */
+    GOAL_PREFIX_NOTE,      /* from LEVEL_KEPT_PREFIXES on, under the prefix's goal_number_of (node_prefixes.h) */
     GOAL_SITE_COPIES = 40, /* the replicas that are to hold that shard (balance/balance_site.c) */
 };
 
@@ -77,6 +78,7 @@ enum balance_setting {
      * balancer splits one by itself. */
     BALANCE_MIN_SHARDS,
     BALANCE_MERGE_AFTER_MS,
+    BALANCE_TOGETHER_AFTER_MS, /* from LEVEL_KEPT_PREFIXES on */
     BALANCE_SETTINGS,
 };
 

@@ -93,6 +93,8 @@ void work_take(struct work *work, const struct placement_group *group, struct pl
     enter_move(work, group, &step.members);
     account_of(work, group->leader)->leading -= standing->leading;
     account_of(work, step.leader)->leading += standing->leading;
+    account_of(work, group->leader)->led_load -= group->load;
+    account_of(work, step.leader)->led_load += group->load;
 }
 
 /* It is about to be dropped. */
@@ -140,8 +142,10 @@ static void enter_group(struct work *work, const struct placement_group *group)
         work->beginning_at[group->first_slot] = (uint16_t)(group - work->cluster->groups);
     if (placement_gives(group))
         transfer_enter_running(work, group);
-    if (group->leader != 0)
+    if (group->leader != 0) {
         account_of(work, group->leader)->leading += standing->leading;
+        account_of(work, group->leader)->led_load += group->load;
+    }
     if (group->planned.count > 0)
         enter_move(work, group, &group->planned);
     for (uint32_t i = 0; i < group->members.count && group->sheds; i++)

@@ -13,7 +13,7 @@
  *      copies, unless the cluster has fewer machines than a shard has copies. No zone holds so many that its loss would
  *      stop the shard, if that can be avoided. The voters of `default` follow the same rules. In the other groups that
  *      hold the cluster's data, dead members are replaced.
- *   4. A large or hot shard is split.
+ *   4. A large shard is split. So is a hot one, if a node that has less to do can lead a part of it.
  *   5. A node that is nearly full gives copies away. If no other node has room for any, it gives a part of one.
  *   6. Copies are spread evenly, and so are leaders.
  *   7. Two small and quiet neighbours merge, while there are more shards than the operator has asked for.
@@ -263,6 +263,10 @@ bool placement_describe_transfer(const struct placement_group *group, char out[P
 /* Adds cuts to the goals, so that the slots from `first_slot` up to `end_slot` fall into `count` shards that are as
  * equal as the existing shards and cuts allow. Returns how many there would have been without that. */
 uint32_t placement_divide(struct placement_cluster *cluster, uint32_t first_slot, uint32_t end_slot, uint32_t count);
+
+/* How many ordinary shards the cluster gains by, and no fewer than it has. Each node gets as many to lead as the
+ * others, and no more than it takes for the data to double before a shard splits. */
+uint32_t placement_useful_shards(const struct placement_cluster *cluster);
 
 /* Adds joins, so that those slots come to be in one shard. */
 void placement_join(struct placement_goals *goals, uint32_t first_slot, uint32_t end_slot);

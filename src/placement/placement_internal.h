@@ -4,6 +4,7 @@
  *     placement_split.c    when to split, and where to cut
  *     placement_transfers.c splits by transfers, and the keys of a prefix
  *     placement_merge.c    merges
+ *     placement_prefixes.c whether a prefix gains by a shard of its own
  *     placement_even.c     full nodes, and the even spread of copies
  *     placement_leaders.c  the even spread of leaders
  *     placement_model.c    steps applied to a description of a cluster, and told in words
@@ -14,19 +15,21 @@
 #include "placement/placement.h"
 
 enum {
-    WEIGHT_UNIT = 1024,   /* of an empty and idle shard */
-    FULL_PERCENT = 80,    /* above this share of its capacity a node gives copies away, */
-    ROOMY_PERCENT = 70,   /* to nodes that stay below this one */
-    BRIM_PERCENT = 95,    /* no step takes a node beyond this */
-    MARGIN_PERCENT = 10,  /* of a node's weight: smaller differences are left alone */
-    FILLING_PARTS = 16,   /* a full node splits only a shard that takes more than this part of its capacity */
-    QUICK_STEPS_MAX = 16, /* steps at the same time that copy little or nothing */
+    WEIGHT_UNIT = 1024,         /* of an empty and idle shard */
+    FULL_PERCENT = 80,          /* above this share of its capacity a node gives copies away, */
+    ROOMY_PERCENT = 70,         /* to nodes that stay below this one */
+    BRIM_PERCENT = 95,          /* no step takes a node beyond this */
+    MARGIN_PERCENT = 10,        /* of a node's weight: smaller differences are left alone */
+    FILLING_PARTS = 16,         /* a full node splits only a shard that takes more than this part of its capacity */
+    QUICK_STEPS_MAX = 16,       /* steps at the same time that copy little or nothing */
+    LARGE_BYTES_MIN = 64 << 20, /* a small capacity does not lower the limit of a shard's size below this */
 };
 
 /* What a node will have when the pending steps are done. */
 struct account {
     const struct placement_node *node;
     int64_t weight, leading; /* the sums over its copies, and over the groups that it leads */
+    uint64_t led_load;       /* of those groups */
     uint64_t arriving_bytes, leaving_bytes;
     uint64_t resident_bytes; /* of its copies and of what arrives */
     uint64_t run_bytes;      /* for placement_merge.c */
@@ -163,6 +166,8 @@ uint32_t next_border(const struct placement_cuts *borders, uint32_t slot, uint32
 uint32_t cuts_within(const struct placement_cuts *cuts, const struct placement_group *group);
 /* The middle one of the cuts inside the shard, so that its two halves can go on splitting at the same time; or 0. */
 uint32_t middle_cut(const struct placement_cuts *cuts, const struct placement_group *group);
+/* The size above which a shard with these members splits. NULL stands for all usable nodes. UINT64_MAX: none does. */
+uint64_t split_bytes_on(const struct placement_cluster *cluster, const struct placement_members *members);
 /* Could it split by itself now, because of its size? */
 bool split_is_possible(const struct work *work, const struct placement_group *group);
 void split_if_overgrown(struct work *work, const struct placement_group *group);

@@ -8,7 +8,7 @@
 #include "service/commands.h"
 #include "service/names/names.h"
 
-enum { DEAD_AFTER_MS = 60000, MERGE_AFTER_MS = 300000 };
+enum { DEAD_AFTER_MS = 60000, MERGE_AFTER_MS = 300000, TOGETHER_AFTER_MS = 9000 };
 
 /* ---- goals ---- */
 
@@ -17,6 +17,13 @@ bool node_goal_at(const struct node *node, uint64_t place, struct goal_entry *ou
     const struct member *first = node->members[0];
     struct kv *kv = kv_groups_keyspace(first->service, first->service_self);
     return kv != NULL && kv_goal_at(kv, place, out);
+}
+
+bool balance_find_goal(const struct node *node, struct goal_entry *goal)
+{
+    const struct member *first = node->members[0];
+    const struct kv *kv = kv_groups_keyspace(first->service, first->service_self);
+    return kv != NULL && kv_goal_find(kv, goal->kind, goal->number, &goal->value);
 }
 
 uint64_t node_goals_version(const struct node *node)
@@ -39,7 +46,8 @@ uint64_t node_balance_setting(const struct node *node, enum balance_setting sett
                                                [BALANCE_SPLIT_BYTES] = usual.split_bytes,
                                                [BALANCE_SPLIT_OPS] = usual.split_load,
                                                [BALANCE_DEAD_AFTER_MS] = DEAD_AFTER_MS,
-[BALANCE_MERGE_AFTER_MS] = MERGE_AFTER_MS};
+                                               [BALANCE_MERGE_AFTER_MS] = MERGE_AFTER_MS,
+                                               [BALANCE_TOGETHER_AFTER_MS] = TOGETHER_AFTER_MS};
     return values[setting];
 }
 

@@ -19,16 +19,18 @@
  *     balance_health.c   whether a shard is degraded
  *     balance_steps.c    having the steps taken, and deleting goals that are reached
  *     balance_transfers.c the same for transfers
- *     balance_site.c     the same for the replicas of a standby site */
+ *     balance_site.c     the same for the replicas of a standby site
+ *     prefix_*.c         the prefixes that it keeps together by itself (prefix_internal.h) */
 #ifndef LOCKSTEP_NODE_BALANCE_BALANCE_INTERNAL_H
 #define LOCKSTEP_NODE_BALANCE_BALANCE_INTERNAL_H
 
 #include "base/time.h"
+#include "node/balance/prefix_internal.h"
 #include "node/node_balance.h"
 #include "node/node_transfers.h"
 #include "node/part.h"
 
-enum balance_message { BALANCE_REPORT = 48, BALANCE_TABLE, BALANCE_ORDER, BALANCE_MESSAGES_END };
+enum balance_message { BALANCE_REPORT = 48, BALANCE_TABLE, BALANCE_ORDER, BALANCE_PREFIXES, BALANCE_MESSAGES_END };
 enum {
     BALANCE_NODES_MAX = 256,
     NODE_ROW_SIZE = 48 + ZONE_SIZE,
@@ -111,6 +113,8 @@ struct balance {
     uint32_t watch_count, watch_capacity;
     uint64_t site_digest;   /* at a replica: of the ids at its site, */
     int64_t site_steady_ns; /* which count as settled from then on */
+    struct prefix_usage usage;
+    struct prefix_keeper keeper;
 };
 
 /* The commands of clients that a member has counted. */
@@ -166,9 +170,13 @@ struct watch *balance_watch(struct node *node, uint32_t group);
 void balance_take_census(struct node *node);
 
 /* balance_cluster.c */
+/* Fills in the value of the goal with that kind and number. False: there is none. */
+bool balance_find_goal(const struct node *node, struct goal_entry *goal);
 uint32_t balance_node_ids(const struct node *node, uint32_t out[BALANCE_NODES_MAX]);
 
 /* balance_transfers.c. Those that append changes of the goals return false if the heap is full. */
+/* Are the keys of that shard's prefix to return to the ordinary shards? */
+bool balance_scatters(const struct node *node, uint32_t group);
 void balance_describe_transfer(const struct node *node, struct placement_group *group);
 void balance_describe_transfer_goals(const struct node *node, struct placement_goals *goals);
 /* Adds to the groups what only the watches know, and deals with the transfers that have ended early. */

@@ -7,9 +7,11 @@ enum { PERIOD_MS = 100, LOOK_MS = 50, ROW_NS = 20000 };
 
 static const struct field rows_fields[] = {MESSAGE_FIELDS(balance_rows, BALANCE_ROWS_FIELDS)};
 static const struct field order_fields[] = {MESSAGE_FIELDS(balance_order, BALANCE_ORDER_FIELDS)};
+static const struct field prefixes_fields[] = {MESSAGE_FIELDS(balance_prefixes, BALANCE_PREFIXES_FIELDS)};
 static const struct message_type types[] = {MESSAGE_TYPE("REPORT", balance_rows, rows_fields),
                                             MESSAGE_TYPE("TABLE", balance_rows, rows_fields),
-                                            MESSAGE_TYPE("ORDER", balance_order, order_fields)};
+                                            MESSAGE_TYPE("ORDER", balance_order, order_fields),
+    MESSAGE_TYPE_SINCE(LEVEL_KEPT_PREFIXES, "PREFIXES", balance_prefixes, prefixes_fields)};
 
 static void take(struct node *node, uint32_t from, unsigned type, const void *body)
 {
@@ -20,6 +22,8 @@ static void take(struct node *node, uint32_t from, unsigned type, const void *bo
     /* A deposed leader of `default` may not know of the latest goals. */
     if (type == BALANCE_ORDER && from == node->members[0]->orderer)
         balance_hears_order(node, body);
+    if (type == BALANCE_PREFIXES)
+        prefix_usage_hear(node, from, body);
 }
 
 void balance_send(struct node *node, uint32_t to, enum balance_message type, const void *body)
@@ -35,6 +39,7 @@ static void receive(struct node *node, struct peer *from, const struct header *h
     union {
         struct balance_rows rows;
         struct balance_order order;
+        struct balance_prefixes prefixes;
     } said;
     const struct group_spec *first = node->members[0]->spec;
     if (!node_talk_decode(node, &types[header->type - BALANCE_REPORT], body, &said))
@@ -97,6 +102,7 @@ static void turn(struct node *node)
     balance->leads = leads;
     if (balance->active)
         balance_report(node);
+    prefix_usage_turn(node);
     if (leads && balance_make_table(node))
         balance_plan(node);
     if (balance->active)
@@ -104,7 +110,7 @@ static void turn(struct node *node)
     if (balance->active)
         balance_take_census(node);
     balance->ticked_ns = node->now_ns;
-    balance->has_news = balance->digest != table || balance->report_digest != report ||
+    balance->has_news = balance->digest != table || balance->report_digest != report || balance->usage.used_count > 0 ||
                         (balance->cramped_ns > 0 && !balance->disk_is_full) || (leads && balance->planned_for == 0);
 }
 
@@ -139,5 +145,7 @@ const struct node_part balance_part = {
     .next_ns = next_ns,
     .idle_until_ns = idle_until_ns,
     .messages = MESSAGE_BIT(BALANCE_MESSAGES_END) - MESSAGE_BIT(BALANCE_REPORT),
+    .messages_of_gateways = MESSAGE_BIT(BALANCE_PREFIXES),
+    .messages_unproven = MESSAGE_BIT(BALANCE_PREFIXES),
     .receive = receive,
 };

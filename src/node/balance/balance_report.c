@@ -48,7 +48,9 @@ void balance_samples(struct member *member, struct span command, bool read)
     if (spec == NULL)
         return;
     struct command_keys keys = command_keys_of(spec, &opened);
-    if (!command_keys_next(&keys, &key))
+    bool has_key = command_keys_next(&keys, &key);
+    prefix_usage_sample(member, &opened, has_key ? key : (struct span){0});
+    if (!has_key)
         return;
     uint32_t slot = slot_of_key(key);
     if (slot == counted->busy_slot) {

@@ -205,6 +205,7 @@ static bool take_steps(struct node *node, struct placement_cluster *cluster, str
             good &= give_up(node, cluster, &steps[i], &changes);
         busy |= !placement_is_report(&steps[i]);
     }
+    good &= revises || prefix_keeper_decide(node, cluster, &changes);
     if (!busy && !revises && count >= 0 && cluster->goals.thorough)
         good &= balance_delete_goal(&changes, GOAL_SETTING, BALANCE_THOROUGH);
     if (good)

@@ -217,6 +217,7 @@ void balance_forget_reports(struct node *node)
     while (balance->reporter_count > 0)
         buffer_free(&balance->reporters[--balance->reporter_count].groups);
     balance->watch_count = 0;
+    prefix_keeper_forget(node);
     balance->reported_to = 0;
 }
 

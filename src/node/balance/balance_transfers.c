@@ -14,11 +14,7 @@ enum {
 
 static bool has_goal(const struct node *node, enum goal_kind kind, uint32_t number)
 {
-    struct goal_entry goal;
-    for (uint64_t place = 0; node_goal_at(node, place, &goal) && goal.kind <= kind; place++)
-        if (goal.kind == kind && goal.number == number)
-            return true;
-    return false;
+    return balance_find_goal(node, &(struct goal_entry){(uint8_t)kind, number, {0}});
 }
 
 static bool is_cancelled(const struct node *node, uint32_t transfer)
@@ -60,15 +56,21 @@ static uint32_t moved_slots(const struct node *node, const struct directory_tran
     return moved <= transfer->end_slot - transfer->first_slot ? moved : 0; /* else the figures are out of date */
 }
 
+/* A gathering that is no longer wanted is undone. */
+bool balance_scatters(const struct node *node, uint32_t group)
+{
+    const struct key_prefix *prefix = &directory_shard_of(&node->directory, group)->prefix;
+    return has_goal(node, GOAL_SCATTER, group) ||
+           (listed_slots(node, group) < SLOT_COUNT &&
+            !has_goal(node, GOAL_GATHER, goal_number_of(key_prefix_span(prefix))));
+}
+
 void balance_describe_transfer(const struct node *node, struct placement_group *group)
 {
     const struct directory_shard *shard = directory_shard_of(&node->directory, group->number);
     const struct directory_transfer *transfer = directory_transfer_of(&node->directory, group->number);
     group->has_prefix = shard != NULL && shard->prefix.size > 0;
-    if (group->has_prefix) /* a gathering that is no longer wanted is undone */
-        group->scatters = has_goal(node, GOAL_SCATTER, group->number) ||
-                          (placement_slots(group) < SLOT_COUNT &&
-                           !has_goal(node, GOAL_GATHER, goal_number_of(key_prefix_span(&shard->prefix))));
+    group->scatters = group->has_prefix && balance_scatters(node, group->number);
     if (transfer == NULL)
         return;
     const struct group_figures *giver = node_group_figures(node, transfer->giver);
@@ -113,12 +115,24 @@ static bool put_goal(struct buffer *changes, enum goal_kind kind, uint32_t numbe
     return goal_append(changes, (struct goal_entry){(uint8_t)kind, number, value});
 }
 
+/* A prefix that was to take the place of this one would wait for ever. */
+static bool drop_successors(const struct node *node, struct span prefix, struct buffer *changes)
+{
+    struct goal_entry goal;
+    bool good = true;
+    for (uint64_t place = 0; node_goal_at(node, place, &goal); place++)
+        if (goal.kind == GOAL_GATHER && goal.value.size != prefix.size && prefixes_overlap(goal.value, prefix))
+            good &= balance_delete_goal(changes, GOAL_GATHER, goal.number);
+    return good;
+}
+
 /* A prefix must not stay halfway, since no other keys move meanwhile. So its keys go back. */
 static bool turn_prefix_back(const struct node *node, const struct placement_group *giver,
                              const struct key_prefix *prefix, struct buffer *changes)
 {
     const struct span bytes = key_prefix_span(prefix);
     return put_goal(changes, GOAL_GATHER, goal_number_of(bytes), giver->has_prefix ? bytes : (struct span){0}) &&
+           (!giver->has_prefix || drop_successors(node, bytes, changes)) &&
            (!has_goal(node, GOAL_SCATTER, giver->number) || balance_delete_goal(changes, GOAL_SCATTER, giver->number));
 }
 

@@ -52,7 +52,7 @@ static void print_list(const json_t *shards)
 {
     puts(json_array_size(shards) > 0
              ? "SHARD       SLOTS        LEADER        KEYS       MIB     OPS/S  MEMBERS         STATE"
-             : "The cluster has no shards; `lockstep shard split --into N` makes some.");
+             : "The cluster has no shards; `lockstep shard split` makes some.");
     for (size_t i = 0; i < json_array_size(shards); i++) {
         const json_t *shard = json_array_get(shards, i), *moving = figure_at(shard, .moving);
         printf("%-10s %5lld-%-6lld %7lld %11lld %9.1f %9lld  ", or_dash(figure_text(shard, .name)),
@@ -65,6 +65,8 @@ static void print_list(const json_t *shards)
         print_nodes(moving);
         if (*figure_text(shard, .prefix) != '\0')
             print_prefix("; only keys with the prefix ", figure_text(shard, .prefix));
+        if (figure_integer(shard, .automatic) != 0)
+            printf(" (chosen by the balancer)");
         printf("%s%s\n", *figure_text(shard, .transfer) != '\0' ? "; " : "", figure_text(shard, .transfer));
     }
 }
@@ -90,8 +92,9 @@ static void print_status(const json_t *status)
            figure_integer(status, .copies), figure_integer(status, .moves), setting_of(status, "split-bytes"),
            setting_of(status, "split-ops"), setting_of(status, "dead-after-ms"));
     if (json_object_get(status, "min-shards") != NULL)
-        printf("min-shards %lld, merge-after-ms %lld\n", setting_of(status, "min-shards"),
-               setting_of(status, "merge-after-ms"));
+        printf("min-shards %lld, merge-after-ms %lld, together-after-ms %lld\n", setting_of(status, "min-shards"),
+               setting_of(status, "merge-after-ms"), setting_of(status, "together-after-ms"));
+    print_lines("", figure_at(status, .prefixes));
     print_lines("now: ", figure_at(status, .running));
     print_lines("next: ", figure_list(status, .shard_status->next));
     print_lines("waiting: ", figure_at(status, .obstacles));
@@ -207,11 +210,28 @@ static bool first_split_may_begin(const struct shard_client *client)
     return may_begin;
 }
 
+/* Returns 0 after a failure. */
+static uint32_t choose_count(const struct shard_client *client)
+{
+    json_t *status = shard_ask(client, (const char *const[]){"SHARD.STATUS", NULL});
+    long long count = setting_of(status, "useful_shards"); /* TEMPORARY */
+    if (count > 0)
+        fprintf(client->quiet ? stderr : stdout,
+                "The nodes and their data gain by %lld %s, and by no more; --into chooses another number.\n", count,
+                count == 1 ? "shard" : "shards");
+    else if (status != NULL)
+        fputs("lockstep shard: that node is too old to choose a number of shards; give one with --into\n", stderr);
+    json_decref(status);
+    return count > 0 ? (uint32_t)count : 0;
+}
+
 /* `name` is NULL for all slots. Only the first split has prefixes in its plan. */
 static bool split(struct wish *wish, const char *name)
 {
     struct shard_client *client = &wish->client;
-    uint32_t shards = wish->into != 0 ? wish->into : 2;
+    uint32_t shards = wish->into != 0 ? wish->into : name != NULL ? 2 : choose_count(client);
+    if (shards == 0)
+        return false;
     char into[16];
     snprintf(into, sizeof into, "%u", shards);
     const char *last = wish->dry_run ? "DRYRUN" : NULL;
@@ -229,6 +249,10 @@ static bool split(struct wish *wish, const char *name)
                            json_pack("{s:o, s:o, s:o}", FIGURE_NAME(.prefixes), plan, FIGURE_NAME(.large_slots),
                                      large_slots_find(client), FIGURE_NAME(.steps), steps),
                            print_split);
+    if (wish->no_together && !shard_tell(client, (const char *const[]){"SHARD.SET", "together-after-ms", "0", NULL}))
+        fputs("lockstep shard: the balancer may keep prefixes together later, unless you run `lockstep shard set "
+              "together-after-ms 0`\n",
+              stderr);
     bool is_stored = (name != NULL ? shard_tell_once : shard_tell)(client, words);
     if (is_stored) {
         prefix_plan_carry_out(client, plan);
@@ -291,7 +315,7 @@ static bool carry_out(struct wish *wish, const char *verb, char **arguments, int
         return show(wish, "SHARD.LIST", NULL, print_list);
     if (strcmp(verb, "status") == 0 && count == 0)
         return show(wish, "SHARD.STATUS", NULL, print_status);
-    if (splits && (count == 1 || (count == 0 && wish->into != 0)))
+    if (splits && count <= 1)
         return split(wish, first);
     if (merges && count == 0 && wish->into != 0)
         return change(wish, (const char *const[]){"SHARD.MERGE", "INTO", into, NULL});
@@ -308,11 +332,10 @@ static bool carry_out(struct wish *wish, const char *verb, char **arguments, int
                              : change(wish, (const char *const[]){"SHARD.REBALANCE", NULL});
     const char *command = plain_command(verb, count);
     if (command == NULL)
-        subcommand_refuse(
-            &cli_shard,
-            "it takes `list`, `status`, `split --into N`, `split NAME`, `merge --into N`, `merge NAME NAME`, "
-            "`together PREFIX`, `apart PREFIX`, `cancel`, `move NAME [FROM] TO`, `repair NAME`, "
-            "`rebalance`, `pause`, `resume` or `set NAME NUMBER`");
+        subcommand_refuse(&cli_shard,
+                          "it takes `list`, `status`, `split`, `split NAME`, `merge --into N`, `merge NAME NAME`, "
+                          "`together PREFIX`, `apart PREFIX`, `cancel`, `move NAME [FROM] TO`, `repair NAME`, "
+                          "`rebalance`, `pause`, `resume` or `set NAME NUMBER`");
     return shard_tell(&wish->client, (const char *const[]){command, first, second, NULL}) &&
            show(wish, "SHARD.STATUS", NULL, print_status);
 }
@@ -332,7 +355,7 @@ static const struct option options[] = {
     ADDRESS_OPTIONS,
     {"into", 0, OPTION_NUMBER, "N", AT(into), 1, DIRECTORY_GROUPS_MAX, .help = "how many shards `split` or `merge` is to produce"},
     {"dry-run", 0, OPTION_ON, NULL, AT(dry_run), .help = "print what `split`, `together` or `rebalance` would do, and change nothing"},
-    {"no-together", 0, OPTION_ON, NULL, AT(no_together), .help = "let the first split spread the prefixes that scripts use"},
+    {"no-together", 0, OPTION_ON, NULL, AT(no_together), .help = "let neither `split` nor the balancer keep together the prefixes that scripts use"},
     {"timeout", 0, OPTION_SECONDS, "TIME", AT(client.timeout_ns), NS_PER_MS, 86400 * NS_PER_S,
      .help = "how long to wait for a change; the cluster goes on with it after that"},
     {"output", 'o', OPTION_WORD, "table|json", AT(json), .help = "the format of what is printed at the end"},
@@ -350,21 +373,22 @@ const struct subcommand cli_shard = {
              "\n"
              "  list                    shows each shard's slots, members, leader, size and load\n"
              "  status                  shows the nodes, the settings and the pending steps\n"
-             "  split --into N          splits until the cluster has N shards\n"
+             "  split [--into N]        splits into N shards, or as many as the nodes and data need\n"
              "  split NAME [--into N]   splits one shard into N, or in two\n"
              "  merge --into N          merges until the cluster has N shards\n"
              "  merge NAME NAME         merges two neighbours\n"
              "  together PREFIX         brings all keys with that prefix into one shard\n"
-             "  apart PREFIX            spreads them over the shards again\n"
+             "  apart PREFIX            spreads them over the shards again, and keeps them so\n"
              "  cancel                  gives up the pending splits, merges and prefixes\n"
              "  move NAME [FROM] TO     moves one copy of a shard to the node TO\n"
              "  repair NAME [BACKUP]    revives a shard that has lost its majority for good\n"
              "  rebalance [--dry-run]   evens out copies and leaders, also while paused\n"
              "  pause, resume           stops and starts automatic moves, splits and merges\n"
              "  set NAME NUMBER         sets copies, moves, split-bytes, split-ops, dead-after-ms,\n"
-             "                          min-shards or merge-after-ms\n"
+             "                          min-shards, merge-after-ms or together-after-ms\n"
              "\n"
              "The first split keeps together the prefixes that scripts have used, unless a prefix holds\n"
-             "more than one shard's share of the data.\n"
+             "more than one shard's share of the data. Later the balancer keeps a prefix together while\n"
+             "scripts or transactions use it steadily, and one shard can hold and serve its keys.\n"
              "\n"
              "The cluster stores each request, and finishes it even if this command or a node dies."};

@@ -110,6 +110,7 @@ static void name_crossing(const struct exam *exam, const json_t *kept, const cha
         exam, finding_add(exam, FINDING_CROSSING_PREFIX, 0,
                           "scripts or transactions on keys with the prefix %s have crossed shards %.0f times in the "
                           "last minute\nThey are several times faster within one shard, but that shard cannot split. "
+                          "If the balancer has decided against it, `lockstep shard status` says why. "
                           "With --dry-run, `shard together` only tells how large it would be.",
                           prefix, crossings)};
     remedy_begin(advice, "If one shard can hold and serve all those keys");

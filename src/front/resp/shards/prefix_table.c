@@ -189,11 +189,11 @@ static struct prefix_count *enter(struct prefix_table *table, struct span prefix
     return &table->counts[table->count++];
 }
 
-void prefix_table_note(struct prefix_table *table, struct span common, int64_t now_ns)
+const struct key_prefix *prefix_table_note(struct prefix_table *table, struct span common, int64_t now_ns)
 {
     struct span prefix = prefix_of_common(common);
     if (prefix.size == 0)
-        return;
+        return NULL;
     int64_t period = period_of(now_ns);
     struct prefix_count *count = find(table, prefix);
     if (count == NULL)
@@ -202,4 +202,5 @@ void prefix_table_note(struct prefix_table *table, struct span common, int64_t n
     count->uses++;
     count->weight++;
     count->period_uses[period % PREFIX_PERIODS]++;
+    return &count->prefix;
 }

@@ -33,8 +33,9 @@ struct prefix_table {
 
 /* The prefix of keys with that common beginning, which is a part of it. It may be empty. */
 struct span prefix_of_common(struct span common);
-/* Counts one use of such keys. The time is not negative, and never goes back. */
-void prefix_table_note(struct prefix_table *table, struct span common, int64_t now_ns);
+/* Counts one use of such keys. The time is not negative, and never goes back. Returns the prefix that got the use,
+ * which is valid until the next call, or NULL. */
+const struct key_prefix *prefix_table_note(struct prefix_table *table, struct span common, int64_t now_ns);
 uint64_t prefix_recent_uses(const struct prefix_count *count, int64_t now_ns);
 
 #endif

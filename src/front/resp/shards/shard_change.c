@@ -7,6 +7,7 @@
 #include "front/resp/core/front_text.h"
 #include "front/resp/shards/shard_request.h"
 #include "node/capabilities.h"
+#include "node/node_prefixes.h"
 
 enum { SPLIT_BYTES_MIN = 1 << 20 };
 
@@ -16,6 +17,7 @@ const struct shard_setting shard_settings[] = {
     {"dead-after-ms", BALANCE_DEAD_AFTER_MS, 0, INT32_MAX},
 {"min-shards", BALANCE_MIN_SHARDS, 1, DIRECTORY_GROUPS_MAX},
 {"merge-after-ms", BALANCE_MERGE_AFTER_MS, 0, INT32_MAX},
+{"together-after-ms", BALANCE_TOGETHER_AFTER_MS, 0, INT32_MAX},
 {0}};
 
 bool shard_refuse(struct shard_request *request, const char *format, ...)
@@ -47,6 +49,12 @@ bool shard_delete_all(struct shard_request *request, enum goal_kind kind)
         if (goal.kind == kind && !shard_put(request, kind, goal.number, "", 0))
             return false;
     return true;
+}
+
+uint32_t shard_level(const struct shard_request *request)
+{
+    struct node_group_status first;
+    return node_group_status(request->node, 0, &first) ? first.level : 0;
 }
 
 const struct placement_group *shard_named(struct shard_request *request, uint32_t place)
@@ -147,7 +155,9 @@ static bool set(struct shard_request *request)
     if (at->name == NULL)
         return shard_refuse(
             request,
-            "ERR the settings are copies, moves, split-bytes, split-ops, dead-after-ms, min-shards and merge-after-ms");
+            "ERR the settings are copies, moves, split-bytes, split-ops, dead-after-ms, min-shards, merge-after-ms and together-after-ms");
+    if (at->setting == BALANCE_TOGETHER_AFTER_MS && shard_level(request) < LEVEL_KEPT_PREFIXES)
+        return shard_refuse(request, "ERR %s needs level %d; finish the upgrade first", at->name, LEVEL_KEPT_PREFIXES);
     bool is_size = at->setting == BALANCE_SPLIT_BYTES;
     bool is_read = (is_size ? config_bytes_read : front_number)(call_argument(request->call, 2), &value);
     if (is_size && !(is_read && value <= at->max))

@@ -1,7 +1,9 @@
 /* SHARD.LIST, SHARD.STATUS and the dry run (shards.h). They ask no group, so they work without a quorum. */
+#include "base/compare.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/shards/shards.h"
 #include "node/node_maxmemory.h"
+#include "node/node_prefixes.h"
 #include "node/node_totals.h"
 #include "service/directory/directory_transfers.h"
 
@@ -29,7 +31,7 @@ static void put_shard(struct front *front, const struct shard_standard *standard
     uint32_t leader = node_group_leader(front->node, group->number);
     char text[PLACEMENT_TEXT_SIZE];
     bool moves = group->planned.count > 0 && !placement_same(&group->planned, &group->members);
-    (void)reply_map(out, 13);
+    (void)reply_map(out, 14);
     put_text(out, "name", front_name_of_group(front, group->number));
     put_number(out, "group", group->number);
     put_number(out, "first_slot", group->first_slot);
@@ -41,9 +43,10 @@ static void put_shard(struct front *front, const struct shard_standard *standard
     put_number(out, "keys", figures.keys);
     put_number(out, "ops", figures.commands_per_s);
     put_members(out, "moving", moves ? &group->planned : &(struct placement_members){0});
-    (void)(reply_bulk(out, span_string("prefix")) &&
-           reply_bulk(out, key_prefix_span(&directory_shard_of(node_directory(front->node), group->number)->prefix)));
+    const struct key_prefix *prefix = &directory_shard_of(node_directory(front->node), group->number)->prefix;
+    (void)(reply_bulk(out, span_string("prefix")) && reply_bulk(out, key_prefix_span(prefix)));
     put_text(out, "transfer", placement_describe_transfer(group, text) ? text : "");
+    put_number(out, "automatic", !node_prefix_is_operators(front->node, prefix));
 }
 
 void shard_reply_list(struct front *front, const struct placement_cluster *cluster, struct buffer *out)
@@ -159,6 +162,28 @@ static void put_room(const struct front *front, const struct placement_cluster *
     put_number(out, "slot_room", share == 0 || most > INT64_MAX ? INT64_MAX : most > used ? most - used : 0);
 }
 
+/* Before the first split, the nodes are taken to be like this one. That changes `cluster`. Pending splits count
+ * as done. */
+static uint32_t useful_shards(const struct front *front, struct placement_cluster *cluster)
+{
+    if (!node_directory(front->node)->sharded) {
+        cluster->groups[0].bytes = node_data_bytes(front->node);
+        for (uint32_t i = 0; i < cluster->node_count; i++)
+            cluster->nodes[i].capacity_bytes = node_maxmemory(front->node).logical_max;
+    }
+    return (uint32_t)larger(placement_useful_shards(cluster), placement_divide(cluster, 0, SLOT_COUNT, 0));
+}
+
+static bool put_prefixes(struct front *front, struct buffer *out)
+{
+    struct sentences list = {front, {.heap = front->heap}, 0};
+    struct prefix_note note;
+    char text[PREFIX_TEXT_SIZE];
+    for (uint64_t place = 0; node_next_prefix_note(front->node, &place, &note);)
+        list.count += reply_bulk(&list.values, span_string(prefix_note_describe(&note, text)));
+    return put_sentences(out, "prefixes", &list);
+}
+
 bool shard_reply_status(struct front *front, struct placement_cluster *cluster, struct buffer *out)
 {
     struct sentences next = {front, {.heap = front->heap}, 0}, running = next, obstacles = next, failures = next;
@@ -177,7 +202,7 @@ bool shard_reply_status(struct front *front, struct placement_cluster *cluster, 
     for (uint64_t place = 0; node_goal_at(front->node, place, &goal); place++)
         if (goal.kind == GOAL_FAILURE)
             add_sentence(&failures, goal.number, goal.value);
-    (void)reply_map(out, 16);
+    (void)reply_map(out, 19);
     put_number(out, "automatic", cluster->goals.automatic);
     for (const struct shard_setting *at = shard_settings; at->name != NULL; at++)
         put_number(out, at->name, node_balance_setting(front->node, at->setting));
@@ -187,8 +212,10 @@ bool shard_reply_status(struct front *front, struct placement_cluster *cluster, 
     good &= put_sentences(out, "next", &next);
     good &= put_sentences(out, "obstacles", &obstacles);
     good &= put_sentences(out, "failures", &failures);
+    good &= put_prefixes(front, out);
     good &= reply_bulk(out, span_string("nodes")) && reply_array(out, cluster->node_count);
     for (uint32_t i = 0; i < cluster->node_count; i++)
         put_node(front, cluster, &cluster->nodes[i], out);
+    put_number(out, "useful_shards", useful_shards(front, cluster));
     return good && count >= 0;
 }

@@ -5,6 +5,7 @@
 #include "front/resp/core/front_directory.h"
 #include "front/resp/shards/shard_request.h"
 #include "node/node_copy.h"
+#include "node/node_prefixes.h"
 #include "service/directory/directory_transfers.h"
 
 /* The goals are read from the state, but the node adopts that state's directory only once it has noted it. */
@@ -193,38 +194,36 @@ bool shard_merge(struct shard_request *request)
 
 /* ---- prefixes ---- */
 
-static bool overlap(struct span one, struct span other)
-{
-    return one.size != other.size && memcmp(one.data, other.data, one.size < other.size ? one.size : other.size) == 0;
-}
-
-/* Compares it with the prefixes that are together, or are to be. */
+/* Compares it with the prefixes that are together, or are to be. Those that the balancer has chosen give way. */
 static bool fits_among_others(struct shard_request *request, struct span prefix)
 {
-    const struct directory *directory = node_directory(request->node);
-    struct span clash = {0};
-    struct goal_entry goal;
+    struct key_prefix other;
     uint32_t others = 0;
-    for (uint32_t i = 0; i < directory->claims.count; i++) {
-        const struct span other = key_prefix_span(&directory->claims.claims[i].prefix);
-        others += !span_equal(other, prefix);
-        clash = overlap(other, prefix) ? other : clash;
+    for (uint64_t place = 0; node_next_wanted_prefix(request->node, &place, &other);) {
+        const struct span bytes = key_prefix_span(&other);
+        bool overlaps = prefixes_overlap(bytes, prefix);
+        if (!span_equal(bytes, prefix) && goal_number_of(bytes) == goal_number_of(prefix))
+            return shard_refuse(request, "ERR a prefix that is kept together has the same checksum; choose another");
+        if (overlaps && bytes.size != prefix.size && node_prefix_is_operators(request->node, &other))
+            return shard_refuse(
+                request,
+                "ERR a prefix that is kept together begins with this one, or this one begins with it; `lockstep shard list` shows them");
+        others += !overlaps;
     }
-    for (uint64_t place = 0; node_goal_at(request->node, place, &goal); place++) {
-        const struct key_prefix other = key_prefix_of(goal.value);
-        if (goal.kind != GOAL_GATHER || span_equal(goal.value, prefix))
-            continue;
-        if (goal.number == goal_number_of(prefix))
-            return shard_refuse(request, "TRYAGAIN another prefix has to be gathered first");
-        others += directory_prefix_shard(directory, &other) == NULL;
-        clash = overlap(goal.value, prefix) ? goal.value : clash;
-    }
-    if (clash.size > 0)
-        return shard_refuse(
-            request,
-            "ERR a prefix that is kept together begins with this one, or this one begins with it; `lockstep shard list` shows them");
     return others < KEY_PREFIXES_MAX ||
            shard_refuse(request, "ERR at most %d prefixes can be kept together", KEY_PREFIXES_MAX);
+}
+
+/* Without its note the prefix is the operator's. What the operator has kept apart within it is overruled. */
+static bool delete_notes_within(struct shard_request *request, struct span prefix)
+{
+    struct prefix_note note;
+    bool good = true;
+    for (uint64_t place = 0; node_next_prefix_note(request->node, &place, &note);)
+        if (key_begins_with(key_prefix_span(&note.prefix), prefix) &&
+            (note.verdict == PREFIX_APART || note.prefix.size == prefix.size))
+            good &= prefix_note_delete(&request->goals, &note.prefix);
+    return good;
 }
 
 static bool may_be_prefix(struct shard_request *request, struct span prefix)
@@ -254,8 +253,8 @@ bool shard_together(struct shard_request *request)
         return shard_refuse(request, "ERR a cluster has at most %d shards and other groups together",
                             DIRECTORY_GROUPS_MAX);
     return exclude_rivals(request) && shard_delete_all(request, GOAL_FAILURE) &&
-           (shard == NULL || shard_put(request, GOAL_SCATTER, shard->number, "", 0)) &&
-           shard_put(request, GOAL_GATHER, goal_number_of(bytes), bytes.data, bytes.size);
+           ((delete_notes_within(request, bytes) && node_gather_prefix(request->node, &prefix, &request->goals)) ||
+            shard_refuse(request, SHARD_NO_MEMORY));
 }
 
 static bool is_stored(const struct node *node, struct goal_entry wanted)
@@ -277,8 +276,11 @@ bool shard_apart(struct shard_request *request)
     if (shard == NULL && !is_stored(request->node, (struct goal_entry){GOAL_GATHER, goal_number_of(bytes), bytes}))
         return shard_refuse(request,
                             "ERR that prefix is not kept together; `lockstep shard list` shows those that are");
-    return shard_delete_all(request, GOAL_FAILURE) && shard_put(request, GOAL_GATHER, goal_number_of(bytes), "", 0) &&
-           (shard == NULL || shard_put(request, GOAL_SCATTER, shard->number, "1", 1));
+    bool good = shard_delete_all(request, GOAL_FAILURE) &&
+                node_spread_prefix(request->node, &prefix, &request->goals) &&
+                (shard_level(request) < LEVEL_KEPT_PREFIXES ||
+                 prefix_note_put(&request->goals, &(struct prefix_note){prefix, PREFIX_APART, 0}));
+    return good || shard_refuse(request, SHARD_NO_MEMORY);
 }
 
 /* ---- giving up ---- */
@@ -299,9 +301,8 @@ static bool keep_present_shards(struct shard_request *request)
 
 static bool halt_first_split(struct shard_request *request)
 {
-    struct node_group_status first;
-    return request->cluster.groups[0].kind != PLACEMENT_UNSHARDED || !node_group_status(request->node, 0, &first) ||
-           first.level < LEVEL_STAYING_KEYS || shard_put(request, GOAL_HALTED, 0, "1", 1);
+    return request->cluster.groups[0].kind != PLACEMENT_UNSHARDED || shard_level(request) < LEVEL_STAYING_KEYS ||
+           shard_put(request, GOAL_HALTED, 0, "1", 1);
 }
 
 /* The failure is for the commands that wait. */

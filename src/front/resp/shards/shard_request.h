@@ -21,6 +21,8 @@ bool shard_refuse(struct shard_request *request, const char *format, ...) __attr
 bool shard_put(struct shard_request *request, enum goal_kind kind, uint32_t number, const void *value, size_t size);
 bool shard_put_number(struct shard_request *request, enum goal_kind kind, uint32_t number, uint64_t value);
 bool shard_delete_all(struct shard_request *request, enum goal_kind kind);
+/* That of `default`. */
+uint32_t shard_level(const struct shard_request *request);
 /* The shard that the word at that place names. */
 const struct placement_group *shard_named(struct shard_request *request, uint32_t place);
 

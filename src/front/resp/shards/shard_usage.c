@@ -4,9 +4,7 @@
 #include "access/figure_writer.h"
 #include "front/resp/shards/shards_state.h"
 #include "node/capabilities.h"
-#include "node/node_balance.h"
-#include "service/directory/directory_keys.h"
-#include "service/kv/shard/key_common.h"
+#include "node/node_prefixes.h"
 
 static bool is_sharded(const struct front *front)
 {
@@ -22,28 +20,18 @@ void shard_usage_note_keys(struct front *front, struct span common)
     if (state->counts_crossings != is_sharded(front))
         state->prefixes.count = 0;
     state->counts_crossings = is_sharded(front);
-    prefix_table_note(&state->prefixes, common, front->now_ns);
-}
-
-/* The keys of these commands have nothing to do with each other, and each shard executes its own part. */
-static bool is_of_independent_keys(uint16_t op)
-{
-    return op == OP_MGET || op == OP_MSET || op == OP_EXISTS || op == OP_DEL || op == OP_UNLINK || op == OP_TOUCH;
-}
-
-static bool add_key(void *common, struct span key)
-{
-    key_common_add(common, key);
-    return false;
+    const struct key_prefix *prefix = prefix_table_note(&state->prefixes, common, front->now_ns);
+    if (prefix != NULL && state->counts_crossings)
+        node_count_crossing(front->node, prefix);
 }
 
 void shard_usage_note_command(struct front *front, struct span command)
 {
     struct command opened;
     struct key_common common = {0};
-    if (!command_open(command, &opened) || is_of_independent_keys(opened.op))
+    if (!command_open(command, &opened))
         return;
-    (void)command_find_key(&opened, add_key, &common, &(struct span){0});
+    command_add_joint_keys(&opened, &common);
     shard_usage_note_keys(front, key_common_span(&common));
 }
 

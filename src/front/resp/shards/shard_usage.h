@@ -1,7 +1,8 @@
 /* Which prefixes should be kept together? A node counts them (prefix_table.h), and tells them in LOCKSTEP STATUS.
  *
  * Without shards it counts the scripts with several keys that it executes, for the first split. With shards it counts
- * its clients' scripts and transactions that cross shards, for `lockstep doctor`. The counts end with the process. */
+ * its clients' scripts and transactions that cross shards, for the balancer and `lockstep doctor`. The counts end with
+ * the process. */
 #ifndef LOCKSTEP_FRONT_SHARDS_SHARD_USAGE_H
 #define LOCKSTEP_FRONT_SHARDS_SHARD_USAGE_H
 

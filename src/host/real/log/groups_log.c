@@ -11,6 +11,7 @@
 #include "node/capabilities.h"
 #include "node/node_leadership.h"
 #include "node/node_members.h"
+#include "node/node_prefixes.h"
 #include "protocol/registry.h"
 #include "service/directory/directory_shards.h"
 #include "service/registry.h"
@@ -228,6 +229,29 @@ static void tell_lacked(struct groups_log *log, struct report *log_report, const
     log->lacked = lacked;
 }
 
+/* ---- prefixes ---- */
+
+/* What the operator has said is logged as a change by a client. */
+static void tell_prefixes(struct groups_log *log, struct report *report, const struct node *node)
+{
+    uint32_t count = 0, sums[PREFIXES_TOLD_MAX];
+    struct prefix_note note;
+    char text[PREFIX_TEXT_SIZE];
+    if (log->goals_version == node_goals_version(node))
+        return;
+    for (uint64_t place = 0; count < PREFIXES_TOLD_MAX && node_next_prefix_note(node, &place, &note); count++) {
+        bool is_told = note.verdict == PREFIX_APART;
+        sums[count] = crc32c(0, text, strlen(prefix_note_describe(&note, text)));
+        for (uint32_t i = 0; i < log->prefix_count; i++)
+            is_told |= log->prefixes[i] == sums[count];
+        if (!is_told)
+            report_event(report, REPORT_NOTICE, REPORT_FIELDS({"event", .text = "prefix"}), "%s", text);
+    }
+    memcpy(log->prefixes, sums, count * sizeof *sums);
+    log->prefix_count = count;
+    log->goals_version = node_goals_version(node);
+}
+
 /* ---- all groups ---- */
 
 /* Makes the entry at that place the group's. Both the entries and the calls go by ascending numbers. */
@@ -256,6 +280,7 @@ void groups_log_turn(struct groups_log *log, struct report *report, const struct
     if (now_ns < log->look_ns)
         return;
     tell_lacked(log, report, node);
+    tell_prefixes(log, report, node);
     struct look look = {.log = log, .report = report, .now_ns = now_ns};
     uint32_t place = 0;
     for (uint32_t group; place <= DIRECTORY_GROUPS_MAX && node_group_number(node, place, &group); place++) {

@@ -1,4 +1,5 @@
-/* Logs what happens to the groups of a node: elections, new leaders, lost and regained quorums, and new members.
+/* Logs what happens to the groups of a node: elections, new leaders, lost and regained quorums, new members, and
+ * what the balancer has decided about prefixes.
  *
  * It compares what the node says of each group with what it logged last, so it needs nothing from the protocols. When a
  * node dies, hundreds of groups may have the same news. The first few get a line each, as `default` always does. The
@@ -29,10 +30,14 @@ struct group_told {
     bool election, no_leader, quorum_lost;
 };
 
+enum { PREFIXES_TOLD_MAX = 256 };
+
 /* All zeros is the state at the start. */
 struct groups_log {
     int64_t look_ns;
     uint64_t lacked; /* a hash of the groups that this build cannot run, as they were logged last */
+    uint64_t goals_version;
+    uint32_t prefix_count, prefixes[PREFIXES_TOLD_MAX]; /* checksums of the sentences about them, at that version */
     uint32_t count;
     struct group_told groups[DIRECTORY_GROUPS_MAX + 1]; /* in the order of their numbers */
     struct news_count {
