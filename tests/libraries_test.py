@@ -58,7 +58,7 @@ class Libraries(unittest.TestCase):
         cls.addClassCleanup(cls.cluster.end)
         cls.cluster.start()
         if cls.shards:
-            output(PROGRAM, "shard", "split", "--into", cls.shards, "-p", cls.cluster.ports[0])
+            output(PROGRAM, "shard", "split", "--into", cls.shards, "--no-together", "-p", cls.cluster.ports[0])
 
     def tearDown(self):
         if self.shards:  # no prefix has got a shard of its own

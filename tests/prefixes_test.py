@@ -2,17 +2,21 @@
 # test: long
 """The first split keeps together the prefixes that scripts use, and doctor names those that still cross shards.
 
-Doctor's advice is followed while a job queue runs, and each job must then have run once.
+Doctor's advice is followed while a job queue runs, and each job must then have run once. The balancer does the
+same by itself, also for the clients of a gateway, and undoes it.
 """
 import concurrent.futures
 import json
+import os
+import pathlib
 import subprocess
 import tempfile
 import threading
 
-from support.cluster import Cluster
+from support.cluster import Cluster, Gateway
+from support.ports import free_ports
 from support.program import PROGRAM
-from support.resp import Client
+from support.resp import Client, ask
 from support.shards import Operator
 from support.waiting import make_nodes_patient, until
 
@@ -57,6 +61,7 @@ def the_first_split(operator):
     operator.run("shard", "apart", "cart")
     assert operator.shards() == [] and operator.status()["pending"] == 0
 
+    operator.run("shard", "set", "together-after-ms", 0)
     text = operator.run("shard", "split", "--into", 3)
     assert "Keeping the prefix app:bull:mail: together (script runs: 20)" in text, text
     assert "Not keeping the prefix app: together (script runs: 1): its keys take more than one shard's" in text, text
@@ -120,6 +125,37 @@ def advice_under_load(operator):
         assert sorted(job for worker in workers for job in worker.result()) == sorted(done)
 
 
+def start_gateway(cluster: Cluster, folder: str) -> int:
+    gateway = Gateway(cluster, 1)
+    gateway.number, gateway.port, gateway.data = 101, free_ports(1), os.path.join(folder, "gateway")
+    gateway.log, gateway.more = gateway.data + ".log", ["--vote", "2"]
+    cluster.processes = cluster.processes + [gateway]
+    until("the gateway is enrolled", lambda: ask(cluster.nodes[0].port, "GROUP.ENROL", "101") == "OK")
+    gateway.start()
+    until("the gateway serves", lambda: ask(gateway.port, "SET", "c", "1") == "OK")
+    return gateway.port
+
+
+def the_balancer_acts(operator: Operator, port: int) -> None:
+    def is_kept() -> bool:
+        for _ in range(5):
+            ids.append(client(["EVAL", ADD, "1", "auto:mail:id", "auto:mail:"]))
+        return any(shard["prefix"] == "auto:mail:" and shard["automatic"] and shard["last_slot"] == 16383
+                   for shard in operator.shards())
+
+    client, ids = Client(port), list[object]()
+    operator.run("shard", "set", "together-after-ms", 1500)
+    until("the balancer keeps the prefix together", is_kept)
+    assert "auto:mail: (chosen by the balancer)" in operator.run("shard", "list")
+    operator.run("shard", "set", "merge-after-ms", 1000)
+    until("it has spread the prefix again", lambda: "auto:mail:" not in together(operator))
+    assert "because scripts and transactions no longer use it" in operator.run("shard", "status")
+    assert "the balancer keeps the prefix auto:mail: together" in pathlib.Path(operator.node(3).log).read_text()
+    assert ids == list(range(1, len(ids) + 1)) and client("LLEN auto:mail:wait") == len(ids)
+    assert together(operator) == {"app:bull:mail:", "cart:", "bull:", "rq's:"}
+    assert "gain by 3 shards" in operator.run("shard", "split")
+
+
 def main():
     make_nodes_patient()
     with tempfile.TemporaryDirectory() as folder:
@@ -129,6 +165,7 @@ def main():
             the_first_split(operator)
             undeclared_keys_cross(operator)
             advice_under_load(operator)
+            the_balancer_acts(operator, start_gateway(cluster, folder))
 
 
 if __name__ == "__main__":

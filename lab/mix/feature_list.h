@@ -47,7 +47,8 @@
     FEATURE(founders) \
     FEATURE(oversized) \
     FEATURE(cold) \
-    FEATURE(outgrown)
+    FEATURE(outgrown) \
+    FEATURE(jobs)
 /* clang-format on */
 
 #endif

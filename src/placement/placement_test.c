@@ -208,6 +208,30 @@ static void a_shard_splits_if_it_has_more_than_its_share_of_the_load(void **stat
     assert_int_equal(cluster.group_count, 6); /* the larger half is split again */
 }
 
+static uint64_t most_led_load(void)
+{
+    uint64_t led[NODES_MAX + 1] = {0}, most = 0;
+    for (uint32_t i = 1; i < cluster.group_count; i++)
+        led[groups[i].leader] += groups[i].load;
+    for (uint32_t id = 1; id <= cluster.node_count; id++)
+        most = led[id] > most ? led[id] : most;
+    return most;
+}
+
+static void a_busy_shard_splits_only_if_an_idler_node_can_lead_a_part(void **state)
+{
+    (void)state;
+    found(3, 1, 1);
+    shard(3);
+    groups[1].load = 110000;
+    groups[2].load = groups[3].load = 50000;
+    assert_int_equal(settle(), 0);
+    groups[3].load = 20000;
+    settle();
+    assert_int_equal(cluster.group_count, 1 + 4);
+    assert_true(most_led_load() < 110000);
+}
+
 static void a_mistyped_capacity_splits_nothing(void **state)
 {
     (void)state;
@@ -508,6 +532,7 @@ int main(void)
         cmocka_unit_test(a_finished_move_is_not_undone_before_its_pin),
         cmocka_unit_test(a_move_to_a_node_that_is_down_is_given_up),
         cmocka_unit_test(a_shard_splits_if_it_has_more_than_its_share_of_the_load),
+        cmocka_unit_test(a_busy_shard_splits_only_if_an_idler_node_can_lead_a_part),
         cmocka_unit_test(a_mistyped_capacity_splits_nothing),
         cmocka_unit_test(the_other_half_of_a_split_does_not_count),
         cmocka_unit_test(any_cluster_comes_to_rest),

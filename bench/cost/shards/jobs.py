@@ -1,4 +1,4 @@
-"""What a job of a real queue costs the nodes: without shards, with shards, and with its prefix kept together."""
+"""What a job of a real queue costs the nodes: without shards, with shards, and once the balancer has gathered it."""
 
 import contextlib
 import itertools
@@ -8,6 +8,7 @@ import shutil
 import statistics
 import subprocess
 import tempfile
+import time
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from pathlib import Path
@@ -22,7 +23,7 @@ SHARDS, IDLE_WORKERS = 12, 100
 NAMES = ("default", "high", "low", "mail", "orders", "images", "reports", "webhooks")
 BACKLOGS = (10, 20000)
 JOBS_A_SECOND = 4  # of --seconds, for each name and node
-PREFIXES = ("queues:", "rq:", "bull:")
+GATHERING_S = 60
 
 Work = Callable[[str, int], None]  # runs so many jobs of the queue with that name
 
@@ -30,6 +31,7 @@ Work = Callable[[str, int], None]  # runs so many jobs of the queue with that na
 class Program(NamedTuple):
     title: str
     command: Sequence[object]  # but for the port
+    prefix: str
     backlog: dict[str, str]  # for each list of a queue, the element that a waiting job has in it
 
 
@@ -98,6 +100,26 @@ def with_backlog(system: System, program: Program, works: list[Work], name: str,
     return found
 
 
+def let_balancer_gather(bench: Bench, system: System, program: Program) -> float:
+    """Runs jobs until their prefix is together, and returns the seconds that this took."""
+    def is_together() -> bool:
+        return any(each["prefix"] == program.prefix and each["last_slot"] == 16383 and each["state"] == "ok"
+                   for each in shard(bench, system, "list"))
+
+    shard(bench, system, "resume")
+    with running(program, system.ports[0]) as work:
+        began = time.monotonic()
+        for name in itertools.cycle(NAMES):
+            if is_together():
+                break
+            if time.monotonic() > began + GATHERING_S:
+                raise Failure(f"{program.title}: the balancer has not kept {program.prefix} together")
+            work(name, 5)
+        seconds = time.monotonic() - began
+    shard(bench, system, "pause")
+    return seconds
+
+
 def costs(system: System, programs: list[Program], count: int) -> dict[str, list[float]]:
     """By the title of a load: one figure for each name of a queue, or a single one."""
     found = {}
@@ -130,17 +152,17 @@ def measure(bench: Bench, kind: Kind, python: str) -> None:
     """`python` has RQ."""
     count = max(1, round(JOBS_A_SECOND * bench.options.seconds))
     payload = json.dumps({"id": "waiting", "attempts": 0, "data": "x" * 500}, separators=(",", ":"))
-    found = []
+    found, waits = [], []
     with tempfile.TemporaryDirectory() as folder:
         programs = [
-            Program("Laravel", ["php", PROGRAMS / "laravel.php"], {"queues:{}": payload, "queues:{}:notify": "1"}),
-            Program("RQ", [python, PROGRAMS / "rq_jobs.py"], {"rq:queue:{}": "0" * 36}),
-            Program("BullMQ", ["node", install_bullmq(folder)], {})]
-        for shards, prefixes in ((0, ()), (SHARDS, ()), (SHARDS, PREFIXES)):
-            bench.say(f"shards-jobs: {shards} shards, {len(prefixes)} prefixes kept together")
+            Program("Laravel", ["php", PROGRAMS / "laravel.php"], "queues:",
+                    {"queues:{}": payload, "queues:{}:notify": "1"}),
+            Program("RQ", [python, PROGRAMS / "rq_jobs.py"], "rq:", {"rq:queue:{}": "0" * 36}),
+            Program("BullMQ", ["node", install_bullmq(folder)], "bull:", {})]
+        for shards, gathered in ((0, []), (SHARDS, []), (SHARDS, programs)):
+            bench.say(f"shards-jobs: {shards} shards, {len(gathered)} prefixes kept together")
             with bench.running(kind(3, shards, polls=False)) as system:
-                for prefix in prefixes:
-                    shard(bench, system, "together", prefix)
+                waits += [let_balancer_gather(bench, system, program) for program in gathered]
                 found.append(costs(system, programs, count))
     none, spread, together = found
     rows = [[title, f"{(base := statistics.mean(none[title])):,.0f}", f"{max(spread[title]) / base:.2f}",
@@ -152,5 +174,7 @@ def measure(bench: Bench, kind: Kind, python: str) -> None:
         "libraries with their default key names, and each node gets a third of the jobs, one at a time. Laravel and RQ "
         f"run {3 * count} jobs on each of {len(NAMES)} queues. A queue's name decides which of its keys share a shard, "
         f"so the column *spread* shows the worst queue. The other figures are means of {3 * count * len(NAMES)} jobs. "
-        "In the last column, the prefixes are [kept together](../operating/shards.md#keeping-a-prefix-together).",
+        "The balancer is paused for that column. For the last one it has "
+        "[kept the prefixes together](../operating/shards.md#keeping-a-prefix-together) by itself, each after at most "
+        f"{max(waits):.0f} s of jobs.",
         ["load", "no shards, µs", "spread", "kept together"], rows)

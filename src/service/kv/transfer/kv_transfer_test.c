@@ -22,6 +22,8 @@ static struct {
     size_t piece_size;
     struct random random;
     bool has_clients;
+    const char *(*draw)(struct random *random); /* a client's command */
+    uint64_t closed_bytes;                      /* that were sent while a slice was closed */
     struct transfer_words slice;
 } run;
 
@@ -60,6 +62,7 @@ static int start(void **state)
     }
     run.now_ns = run.sides[GIVER]->now_ns;
     run.piece_size = 700;
+    run.draw = draw_line;
     run.level = LEVEL_NEWEST;
     return 0;
 }
@@ -131,7 +134,7 @@ static bool is_refusal(const char *answer)
 /* The model executes whatever one of the two shards has taken, under the same index. */
 static void act_as_client(void)
 {
-    const char *line = draw_line(&run.random);
+    const char *line = run.draw(&run.random);
     if (strchr(line, ':') == NULL)
         return;
     run.now_ns += (int64_t)random_below(&run.random, 3) * NS_PER_MS;
@@ -188,6 +191,7 @@ static void copy(bool first_pass)
             continue;
         assert_true(piece.size <= run.piece_size);
         bool begins_frame = run.slice.verb == 0 && piece.size > ARGUMENT_HEADER_SIZE;
+        run.closed_bytes += first_pass ? 0 : piece.size;
         if (begins_frame && piece.data[ARGUMENT_HEADER_SIZE] != FRAME_GONE &&
             piece.data[ARGUMENT_HEADER_SIZE] != FRAME_FOUNDED)
             assert_int_equal(frame_form(piece.data[ARGUMENT_HEADER_SIZE]) == RECORD_FORM, run.level >= LEVEL_RECORDS);
@@ -277,6 +281,98 @@ static void test_all_types_arrive_as_they_were_while_clients_write(void **state)
         assert_int_equal(run.sides[GIVER]->kv->databases[0]->table->count, 0);
         assert_int_equal(stop(state) + start(state), 0);
     }
+}
+
+static unsigned below(struct random *random, unsigned bound)
+{
+    return (unsigned)random_below(random, bound);
+}
+
+enum { LARGE_ELEMENTS = 1500 };
+
+/* Each takes two numbers. The first ones make the values, the next change a little, and the last replace much. */
+static const char *const large_lines[] = {
+    "HSET {a}:h f%u v%u",       "ZADD {a}:z %u m%u",     "SADD {a}:s m%u-%u",        "RPUSH {a}:l %u-%u",
+    "XADD {a}:x * f%u v%u",     "SETRANGE {a}:b %u0 %u", "HDEL {a}:h f%u f%u",       "ZREMRANGEBYSCORE {a}:z %u 9",
+    "LSET {a}:l %u %u",         "LPUSH {a}:l %u %u",     "XTRIM {a}:x MAXLEN 1%03u", "APPEND {a}:b %u-%u",
+    "PEXPIRE {a}:b 9000%u%u",   "PEXPIRE {a}:h 9000%u%u", "LTRIM {a}:l %u -1",       "ZREMRANGEBYRANK {a}:z %u %u",
+    "COPY {a}:z {a}:h REPLACE", "COPY {a}:b {a}:s REPLACE", "RENAME {a}:l {a}:x",    "SET {a}:b %u-%u",
+    "DEL {a}:z"};
+enum { MAKING_LINES = 6, SMALL_LINES = 14, LARGE_LINES = sizeof large_lines / sizeof *large_lines };
+
+static const char *draw_of(struct random *random, unsigned count)
+{
+    static char line[80];
+    unsigned which = below(random, count), one = below(random, LARGE_ELEMENTS), other = below(random, LARGE_ELEMENTS);
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wformat-nonliteral"
+    snprintf(line, sizeof line, large_lines[which], one, other);
+#pragma GCC diagnostic pop
+    return line;
+}
+
+static const char *draw_making(struct random *random)
+{
+    return draw_of(random, MAKING_LINES);
+}
+
+static const char *draw_small_change(struct random *random)
+{
+    return draw_of(random, SMALL_LINES);
+}
+
+static const char *draw_any_change(struct random *random)
+{
+    return draw_of(random, random_chance(random, 1, 12) ? LARGE_LINES : SMALL_LINES);
+}
+
+static void test_only_the_changes_of_large_values_are_sent_while_writers_wait(void **state)
+{
+    for (uint64_t seed = 1; seed <= 12; seed++) {
+        random_seed(&run.random, seed);
+        run.level = seed == 1 ? LEVEL_PATCHES - 1 : LEVEL_NEWEST;
+        run.piece_size = 6000;
+        run.draw = draw_making;
+        for (int i = 0; i < MAKING_LINES * LARGE_ELEMENTS; i++)
+            act_as_client();
+        run.draw = seed <= 4 ? draw_small_change : draw_any_change;
+        run.has_clients = true;
+        begin(0, SLOT_COUNT, true, "");
+        open_slice(UINT64_MAX);
+        if (seed % 5 == 0)
+            outflow_make_room(run.sides[GIVER]->kv);
+        for (int i = 0; i < 20; i++)
+            act_as_client();
+        seal();
+        finish(GIVER, OP_TRANSFER_DECIDE, run.slice);
+        adopt();
+        end();
+        assert_int_equal(contents(run.sides[RECEIVER]->kv, KV_OWN), contents(run.sides[MODEL]->kv, KV_OWN));
+        assert_true(seed == 1 ? run.closed_bytes > 100000 : seed > 4 || run.closed_bytes < 10000);
+        assert_int_equal(stop(state) + start(state), 0);
+    }
+}
+
+static void test_a_value_that_has_lost_fields_at_the_receiver_is_not_patched(void **state)
+{
+    (void)state;
+    struct span piece;
+    random_seed(&run.random, 1);
+    run.draw = draw_making;
+    for (int i = 0; i < 600; i++)
+        act_as_client();
+    assert_string_equal(update(GIVER, "HSET {a}:h short 1"), ":1|");
+    assert_string_equal(update(GIVER, "HPEXPIRE {a}:h 500 FIELDS 1 short"), "*1|:1|");
+    begin(0, SLOT_COUNT, true, "");
+    open_slice(UINT64_MAX);
+    run.now_ns += 2 * NS_PER_S;
+    kv_test_tick(at(RECEIVER));
+    assert_string_equal(update(GIVER, "HSET {a}:h new 1"), ":1|");
+    assert_int_equal(outflow_read(run.sides[GIVER]->kv, run.piece_size, false, &piece), OUTFLOW_PIECE);
+    assert_non_null(strstr(say_with(RECEIVER, OP_TRANSFER_PIECE, run.slice, piece), "-TRYAGAIN a large value"));
+    outflow_end(run.sides[GIVER]->kv);
+    move_all(UINT64_MAX);
+    expect(at(RECEIVER), "HMGET {a}:h new short", "*2|$1|1|_|");
 }
 
 static void test_a_slice_is_known_to_be_in_two_states(void **state)
@@ -416,6 +512,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_all_types_arrive_as_they_were_while_clients_write, start, stop),
+        cmocka_unit_test_setup_teardown(test_only_the_changes_of_large_values_are_sent_while_writers_wait, start, stop),
+        cmocka_unit_test_setup_teardown(test_a_value_that_has_lost_fields_at_the_receiver_is_not_patched, start, stop),
         cmocka_unit_test_setup_teardown(test_a_slice_is_known_to_be_in_two_states, start, stop),
         cmocka_unit_test_setup_teardown(test_a_retired_shard_runs_no_script, start, stop),
         cmocka_unit_test_setup_teardown(test_a_key_has_one_owner_at_most, start, stop),
