@@ -128,7 +128,7 @@ def advice_under_load(operator):
 def start_gateway(cluster: Cluster, folder: str) -> int:
     gateway = Gateway(cluster, 1)
     gateway.number, gateway.port, gateway.data = 101, free_ports(1), os.path.join(folder, "gateway")
-    gateway.log, gateway.more = gateway.data + ".log", ["--vote", "2"]
+    gateway.log, gateway.more = gateway.data + ".log", ["--vote", "3"]
     cluster.processes = cluster.processes + [gateway]
     until("the gateway is enrolled", lambda: ask(cluster.nodes[0].port, "GROUP.ENROL", "101") == "OK")
     gateway.start()

@@ -8,12 +8,13 @@
 
 enum { COUNTERS = 40, THINK_MS = 60, CYCLE_S = 12, WORK_S = 8, AFTER_HEALING_S = 5 };
 
-static const char script[] = "local field, at = ARGV[1] .. string.rep('.', 60), ARGV[1] * 100 "
-                             "local one = redis.call('HINCRBY', KEYS[1], field, 1) "
-                             "local other = redis.call('HINCRBY', KEYS[2], field, 1) "
-                             "local was = tonumber(string.match(redis.call('GETRANGE', KEYS[3], at, at + 7), '%d+') or 0) "
-                             "redis.call('SETRANGE', KEYS[3], at, string.format('%08d', was + 1)) "
-                             "return one == other and one == was + 1 and 1 or 0";
+static const char script[] =
+    "local field, at = ARGV[1] .. string.rep('.', 60), ARGV[1] * 100 "
+    "local one = redis.call('HINCRBY', KEYS[1], field, 1) "
+    "local other = redis.call('HINCRBY', KEYS[2], field, 1) "
+    "local was = tonumber(string.match(redis.call('GETRANGE', KEYS[3], at, at + 7), '%d+') or 0) "
+    "redis.call('SETRANGE', KEYS[3], at, string.format('%08d', was + 1)) "
+    "return one == other and one == was + 1 and 1 or 0";
 static const char *const settings[] = {"together-after-ms 1500", "merge-after-ms 2000"};
 enum { SETTINGS = sizeof settings / sizeof *settings };
 

@@ -143,10 +143,10 @@ static void a_new_balancer_goes_on_from_the_notes(void **)
     work(PATIENCE_S, RQ, NULL);
     uint32_t next = node_group_leader(node_at(1), 0) % NODES + 1;
     char why[NODE_WHY_SIZE];
-    assert_true(node_plan(node_at(1),
-                          &(struct member_plan){
-                              .k = PLAN_K_KEPT, .first = next, .stay = true, .member_count = 3, .members = {1, 2, 3}},
-                          UNHEARD, why));
+    assert_true(node_plan(
+        node_at(1),
+        &(struct member_plan){.k = PLAN_K_KEPT, .first = next, .stay = true, .member_count = 3, .members = {1, 2, 3}},
+        UNHEARD, why));
     ask(admin, "SHARD.SET merge-after-ms 15000", "+OK");
     work(PATIENCE_S, MAIL, NULL);
     assert_int_equal(node_group_leader(node_at(1), 0), next);
