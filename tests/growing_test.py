@@ -146,6 +146,7 @@ def grow_and_shrink(operator, workers, draw):
         for node in nodes:
             until(f"node {node.number} is back", lambda node=node: read(node.port, "MGET", *ACCOUNTS))
 
+    operator.run("shard", "set", "together-after-ms", 0)  # the payments are to cross shards
     until("a split begins", lambda: ask(cluster.ports[0], "SHARD.SPLIT", "INTO", str(SHARDS)) == "OK")
     crash(draw.choice(cluster.nodes))
     until("the split is finished", lambda: len(operator.shards()) == SHARDS, PATIENCE_S)

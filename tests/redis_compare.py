@@ -862,8 +862,8 @@ def main():
         wait_for(redis_port, processes[0])
         wait_for(our_port, processes[1])
         if options.shards:
-            subprocess.run([options.lockstep, "shard", "split", "--into", str(options.shards), "-p", str(our_port)],
-                           check=True, timeout=300, **quiet)
+            subprocess.run([options.lockstep, "shard", "split", "--into", str(options.shards), "--no-together",
+                            "-p", str(our_port)], check=True, timeout=300, **quiet)
         return compare_all([redis_port, our_port], options)
     finally:
         for process in processes:

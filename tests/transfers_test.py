@@ -149,6 +149,7 @@ def main():
             caller = Caller(cluster, 99)
             operator.run("shard", "split", "--into", 1)
             operator.run("shard", "set", "split-ops", 0)
+            operator.run("shard", "set", "together-after-ms", 0)  # the payments are to cross shards
             for batch in batches(count):
                 assert set(caller.many([("SET", f"key:{n}", value_of(n)) for n in batch])) == {"OK"}
             with Clients(cluster) as clients:

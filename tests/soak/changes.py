@@ -24,7 +24,7 @@ class Changes:
 
     def begin(self, window, may_grow):
         """More shards need more resources, so without `may_grow` their number only goes down and back up."""
-        kind, shards = KINDS[(window - 1) % len(KINDS)], len(self.cluster.listing("shard"))
+        kind, shards = KINDS[(window - 1) % len(KINDS)], self.shard_count()
         self.most_shards = max(shards, self.most_shards)
         if kind == "split" and shards >= (SHARDS_MAX if may_grow else self.most_shards):
             kind = "merge"
@@ -39,6 +39,10 @@ class Changes:
             if node.leaves:
                 self.cluster.retire(node)
 
+    def shard_count(self) -> int:
+        """The shards of the prefixes that the balancer keeps together neither split nor merge."""
+        return sum(not shard["prefix"] for shard in self.cluster.listing("shard"))
+
     def members(self):
         return [node for node in self.cluster.serving() if not node.replica]
 
@@ -52,14 +56,14 @@ class Changes:
 
     def split(self):
         """The balancer may split large shards meanwhile."""
-        count = len(self.cluster.listing("shard")) + 1
+        count = self.shard_count() + 1
         return lambda: self.carry_out(["shard", "split", "--into", count],
-                                      lambda: len(self.cluster.listing("shard")) >= count)
+                                      lambda: self.shard_count() >= count)
 
     def merge(self):
-        count = len(self.cluster.listing("shard")) - 1
+        count = self.shard_count() - 1
         return lambda: self.carry_out(["shard", "merge", "--into", count],
-                                      lambda: len(self.cluster.listing("shard")) <= count)
+                                      lambda: self.shard_count() <= count)
 
     def move(self):
         def attempt():

@@ -159,7 +159,7 @@ def measure(bench: Bench, kind: Kind, python: str) -> None:
                     {"queues:{}": payload, "queues:{}:notify": "1"}),
             Program("RQ", [python, PROGRAMS / "rq_jobs.py"], "rq:", {"rq:queue:{}": "0" * 36}),
             Program("BullMQ", ["node", install_bullmq(folder)], "bull:", {})]
-        for shards, gathered in ((0, []), (SHARDS, []), (SHARDS, programs)):
+        for shards, gathered in ((0, programs[:0]), (SHARDS, programs[:0]), (SHARDS, programs)):
             bench.say(f"shards-jobs: {shards} shards, {len(gathered)} prefixes kept together")
             with bench.running(kind(3, shards, polls=False)) as system:
                 waits += [let_balancer_gather(bench, system, program) for program in gathered]

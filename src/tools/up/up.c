@@ -384,7 +384,10 @@ static bool make_shards(struct up *up)
     struct shard_client client = {
         "up", address, SHARDS_S * NS_PER_S, .quiet = true, .goes_on = tend_nodes, .context = &up->cluster};
     json_t *shards = shard_ask(&client, (const char *const[]){"SHARD.LIST", NULL});
-    bool enough = json_array_size(shards) >= up->shards;
+    uint32_t ordinary = 0;
+    FOR_EACH (shard, shards)
+        ordinary += *figure_text(shard, .prefix) == '\0';
+    bool enough = ordinary >= up->shards;
     json_decref(shards);
     return enough ||
            (shards != NULL && shard_tell(&client, (const char *const[]){"SHARD.SPLIT", "INTO", count, NULL}) &&
