@@ -71,6 +71,15 @@ void prefix_usage_sample(struct member *member, const struct command *command, s
         usage->sampled[usage->sampled_count++ % SAMPLED_KEYS] = (struct sampled_key){key_prefix_of(key), node->now_ns};
 }
 
+/* A gateway goes by what the node has said in its greeting. */
+static bool understands(const struct node *node, uint32_t id)
+{
+    if (node_can(node)->see_levels)
+        return member_level(node->members[0]) >= LEVEL_KEPT_PREFIXES;
+    const struct peer *peer = node_peer_of(node, id);
+    return peer != nullptr && peer->card.level >= LEVEL_KEPT_PREFIXES;
+}
+
 void prefix_usage_turn(struct node *node)
 {
     struct prefix_usage *usage = &balance_of(node)->usage;
@@ -86,8 +95,7 @@ void prefix_usage_turn(struct node *node)
     usage->used_count = 0;
     usage->told_ns = node->now_ns;
     uint32_t to = node_group_leader(node, 0);
-    uint32_t level = node_can(node)->see_levels ? member_level(node->members[0]) : node_level_heard(node);
-    if (to != 0 && level >= LEVEL_KEPT_PREFIXES)
+    if (to != 0 && understands(node, to))
         balance_send(node, to, BALANCE_PREFIXES,
                      &(struct balance_prefixes){PREFIXES_USED, .text = span_of(rows, (size_t)(end - rows))});
 }
