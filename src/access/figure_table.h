@@ -180,7 +180,7 @@ struct figure_table {
 
     /* ---- SHARD.LIST and SHARD.STATUS, as far as their names are not above ---- */
     as_text transfer; as_count leads; as_flag draining, disk_full; as_bytes fullest_bytes, slot_room;
-    as_flag automatic; as_count copies, moves, pending; as_list running, obstacles;
+    as_flag automatic; as_count copies, moves, pending, useful_shards; as_list running, obstacles;
     struct { as_count shards; as_list next, failures; } *shard_status;
 
     /* ---- what the tools add to a node: cluster_survey, and tools/watch/survey.h ---- */

@@ -12,7 +12,7 @@
  *       how much their time is ahead; leases outlast nodes; a first split may stop half-way; values
  *       travel between groups as checkpoints have them; groups with a prefix know the prefixes within theirs, and
  *       are closed before they are dropped; groups know that an import is under way; blocking commands are pipelined,
- *       and large results are built in bulk
+ *       and large results are built in bulk; the balancer keeps prefixes together
  *
  * A directory that holds anything above level 1 says so in its identity, which an older build refuses. */
 #ifndef LOCKSTEP_CONTRACT_LEVEL_H
@@ -39,6 +39,8 @@ enum {
     LEVEL_COMMAND_RATES = 12,   /* nodes report the commands of clients for each shard */
     LEVEL_TX_DO = 12,           /* commands can be marked as part of a transaction */
     LEVEL_RECORDS = 12,         /* transfers and loans consist of a checkpoint's records; any two groups use loans */
+    LEVEL_PATCHES = 12,         /* a transfer sends only the changes of a large value again */
+    LEVEL_KEPT_PREFIXES = 12,   /* the balancer hears which prefixes cross shards, and keeps notes on them */
     LEVEL_ONE_KEYSPACE = 12,    /* groups with a prefix follow the rules of shards */
     LEVEL_LARGE = 12,           /* nodes grant disk, so that a group's data may exceed their memory */
     LEVEL_IMPORTS = 12,         /* during an import nothing expires, and applications are refused */

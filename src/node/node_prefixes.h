@@ -6,10 +6,9 @@
 #ifndef LOCKSTEP_NODE_NODE_PREFIXES_H
 #define LOCKSTEP_NODE_NODE_PREFIXES_H
 
+#include "contract/level.h"
 #include "node/node_balance.h"
 #include "service/kv/shard/key_common.h"
-
-enum { LEVEL_KEPT_PREFIXES = 12 }; /* TEMPORARY */
 
 /* ---- joint uses (placement/placement_prefixes.h) ---- */
 

@@ -214,7 +214,7 @@ static bool first_split_may_begin(const struct shard_client *client)
 static uint32_t choose_count(const struct shard_client *client)
 {
     json_t *status = shard_ask(client, (const char *const[]){"SHARD.STATUS", NULL});
-    long long count = setting_of(status, "useful_shards"); /* TEMPORARY */
+    long long count = figure_integer(status, .useful_shards);
     if (count > 0)
         fprintf(client->quiet ? stderr : stdout,
                 "The nodes and their data gain by %lld %s, and by no more; --into chooses another number.\n", count,

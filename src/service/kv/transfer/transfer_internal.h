@@ -61,7 +61,6 @@ enum frame_kind {
     FRAME_SPLICE,
     FRAME_OVERWRITE,
 };
-enum { LEVEL_PATCHES = 12 }; /* TEMPORARY */
 
 /* Gives the frame that begins at that place all bytes behind it. */
 static inline void frame_end(struct buffer *frames, size_t place)
