@@ -1,12 +1,12 @@
 /* A load for closed process groups. It knows the interface of libcpg and nothing else, so it is linked with Corosync's
  * library or with ours. One is started on each node; they begin when all have joined.
  *
- *   cpg_load flood MEMBERS agreed|safe SECONDS   each keeps WINDOW messages on their way
- *   cpg_load relay MEMBERS agreed|safe SECONDS   one message is on its way: who delivers it and is next sends another
- *   cpg_load watch MEMBERS GROUPS                joins that many groups, and tells of each change of the last one
+ *   cpg_load flood MEMBERS agreed|safe SECONDS [BYTES]   each keeps WINDOW messages on their way
+ *   cpg_load relay MEMBERS agreed|safe SECONDS [BYTES]   one is on its way: who delivers it and is next sends another
+ *   cpg_load watch MEMBERS GROUPS                        joins that many groups, and tells of each change of the last
  *
- * flood and relay print deliveries a second, the time from sending to delivery at another member (so all must run on
- * one machine), and a hash of the order of deliveries, which must be the same at all. */
+ * flood and relay print deliveries in all and a second, the time from sending to delivery at another member (so all
+ * must run on one machine), and a hash of the order of deliveries, which must be the same at all. */
 #include <inttypes.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -19,12 +19,12 @@
 
 #include <corosync/cpg.h>
 
-enum { MESSAGE_SIZE = 1024, WINDOW = 256, SAMPLES_MAX = 1 << 20, WARM_NS = 100000000, PATIENCE_S = 30 };
+enum { MESSAGE_SIZE_MAX = 1 << 16, WINDOW = 256, SAMPLES_MAX = 1 << 20, WARM_NS = 100000000, PATIENCE_S = 30 };
 
 struct message {
     int64_t sent_ns;
     uint64_t last; /* 1: its sender sends no more */
-    char rest[MESSAGE_SIZE - 16];
+    char rest[MESSAGE_SIZE_MAX - 16];
 };
 
 static struct {
@@ -35,7 +35,7 @@ static struct {
     int64_t from_ns, until_ns, now_ns;
     uint64_t seen, counted, order;
     int64_t samples[SAMPLES_MAX];
-    size_t sample_count;
+    size_t sample_count, size;
 } load;
 
 static int64_t now_ns(void)
@@ -58,12 +58,12 @@ static void deliver(cpg_handle_t handle, const struct cpg_name *group, uint32_t 
 {
     (void)handle, (void)group, (void)pid;
     struct message head;
-    must(size == sizeof head ? CS_OK : CS_ERR_MESSAGE_ERROR, "a message of another size");
+    must(size == load.size ? CS_OK : CS_ERR_MESSAGE_ERROR, "a message of another size");
     memcpy(&head, bytes, offsetof(struct message, rest));
     load.order = (load.order ^ (uint64_t)head.sent_ns ^ node) * UINT64_C(0x100000001b3);
     load.lasts += head.last != 0;
     load.may_send += node == (load.relay ? load.before : load.self);
-    if (load.relay || load.seen++ % 16 == 0)
+    if (load.seen++ % 16 == 0 || load.relay)
         load.now_ns = now_ns();
     if (load.now_ns < load.from_ns || load.now_ns >= load.until_ns)
         return;
@@ -104,7 +104,7 @@ static bool send_all(cpg_handle_t handle)
     for (; load.may_send > 0 && !load.sent_last; load.may_send--) {
         message.sent_ns = now_ns();
         message.last = message.sent_ns >= load.until_ns || load.lasts > 0;
-        cs_error_t result = cpg_mcast_joined(handle, load.guarantee, &(struct iovec){&message, sizeof message}, 1);
+        cs_error_t result = cpg_mcast_joined(handle, load.guarantee, &(struct iovec){&message, load.size}, 1);
         if (result == CS_ERR_TRY_AGAIN)
             return false;
         must(result, "cpg_mcast_joined");
@@ -135,18 +135,21 @@ static void run(cpg_handle_t handle, double seconds)
         must(cpg_dispatch(handle, CS_DISPATCH_ALL), "cpg_dispatch");
     }
     qsort(load.samples, load.sample_count, sizeof *load.samples, ascending);
-    printf("rate=%.0f p50_us=%.1f p99_us=%.1f order=%" PRIu64 "\n", (double)load.counted / seconds,
-           (double)load.samples[load.sample_count / 2] / 1e3, (double)load.samples[load.sample_count * 99 / 100] / 1e3,
-           load.order);
+    printf("seen=%" PRIu64 " rate=%.0f p50_us=%.1f p99_us=%.1f order=%" PRIu64 "\n", load.seen,
+           (double)load.counted / seconds, (double)load.samples[load.sample_count / 2] / 1e3,
+           (double)load.samples[load.sample_count * 99 / 100] / 1e3, load.order);
 }
 
 int main(int argc, char **argv)
 {
     load.watch = argc == 4 && strcmp(argv[1], "watch") == 0;
-    load.relay = argc == 5 && strcmp(argv[1], "relay") == 0;
-    if (!load.watch && !load.relay && !(argc == 5 && strcmp(argv[1], "flood") == 0)) {
-        fprintf(stderr,
-                "usage: cpg_load flood|relay MEMBERS agreed|safe SECONDS\n       cpg_load watch MEMBERS GROUPS\n");
+    load.relay = argc >= 5 && strcmp(argv[1], "relay") == 0;
+    load.size = argc > 5 ? (size_t)atoi(argv[5]) : 1024;
+    if ((!load.watch && !load.relay && !(argc >= 5 && strcmp(argv[1], "flood") == 0)) || argc > 6 ||
+        load.size < offsetof(struct message, rest) || load.size > MESSAGE_SIZE_MAX) {
+        fprintf(
+            stderr,
+            "usage: cpg_load flood|relay MEMBERS agreed|safe SECONDS [BYTES]\n       cpg_load watch MEMBERS GROUPS\n");
         return 2;
     }
     setvbuf(stdout, NULL, _IOLBF, 0);

@@ -1,15 +1,22 @@
 /* A gRPC load for etcd's API like that of `lockstep bench`: closed loop, one thread over epoll, the same line of
  * results. It drives etcd and lockstep alike. bench/run compiles and runs it.
  *
- *   etcd_load -p PORT [-t LOAD] [-c CONNECTIONS] [-s SECONDS] [-w SECONDS] [-d BYTES] [-k KEYS] [-n WATCHERS]
+ *   etcd_load -p PORT [-t LOAD] [-c CONNECTIONS] [-s SECONDS] [-w SECONDS] [-d BYTES] [-k KEYS] [-n COUNT]
+ *             [-g WATCHES] [-i]
  *
- * Each connection has one call at a time. -w is the time before measuring begins. The loads are:
+ * Each connection has one call at a time. -w is the time before measuring begins. With -i it prints an empty line
+ * before the calls that it measures, and reads a character then and at its end. The loads are:
  *
  *   put, get  Put or linearizable Range of a random key.
  *   fill      Puts each key once, however long it takes.
  *   bulk      Does the same in transactions of 128 keys.
- *   watch     The connections share WATCHERS watches of one key, each on a stream of its own. One more connection puts
- *             that key, and a round ends when all have heard of it. The latencies are those of rounds. */
+ *   txn       Compares COUNT keys and puts them.
+ *   range     Reads COUNT keys.
+ *   page      Does the same with a limit on a range that goes on to the last key, as Kubernetes does.
+ *   watch     The connections share COUNT watches of one key, with WATCHES on each stream. One more connection puts
+ *             that key, and a round ends when all have heard of it. The latencies are those of rounds.
+ *   apart     Each watch has another key, and a round puts one of those.
+ *   resume    These watches begin at the first revision, and the rounds begin when each has had one event. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/tcp.h>
@@ -27,10 +34,17 @@
 enum { EVENTS_MAX = 128, IO_SIZE = 64 << 10, VALUE_SIZE_MAX = 4096, KEY_SIZE = 16, BULK_KEYS = 128, PREFIX_SIZE = 5 };
 enum { WINDOW_BYTES = 1 << 30, SILENCE_MS = 60000 };
 
-enum kind { PUT, GET, FILL, BULK, WATCH, KINDS };
-static const char *const kind_names[] = {"put", "get", "fill", "bulk", "watch"};
-static const char *const paths[] = {"/etcdserverpb.KV/Put", "/etcdserverpb.KV/Range", "/etcdserverpb.KV/Put",
-                                    "/etcdserverpb.KV/Txn", "/etcdserverpb.Watch/Watch"};
+enum kind { PUT, FILL, GET, RANGE, PAGE, BULK, TXN, WATCH, APART, RESUME, KINDS };
+static const char *const kind_names[] = {"put",  "fill", "get",   "range", "page",
+                                         "bulk", "txn",  "watch", "apart", "resume"};
+
+static const char *path_of(enum kind kind)
+{
+    return kind >= WATCH  ? "/etcdserverpb.Watch/Watch"
+           : kind >= BULK ? "/etcdserverpb.KV/Txn"
+           : kind >= GET  ? "/etcdserverpb.KV/Range"
+                          : "/etcdserverpb.KV/Put";
+}
 
 struct call {
     enum kind kind;
@@ -49,18 +63,20 @@ struct connection {
 };
 
 static struct {
-    unsigned port, connections, value_size, keys, watchers;
+    unsigned port, connections, value_size, keys, count, on_a_stream;
+    bool pauses;
     double seconds, warm_seconds;
     enum kind kind;
 
-    uint64_t random, replies, errors, warm_ns;
-    unsigned filled, open_calls;
-    unsigned unheard; /* watches that have not yet had this round's response; in round 0 it says "created" */
+    uint64_t random, replies, errors, warm_ns, end_ns;
+    unsigned filled, watches, open_calls;
+    unsigned unheard; /* responses to watches that this round still lacks; in round 0 they say "created" */
     uint64_t round;
     struct connection *writer;
     uint8_t value[VALUE_SIZE_MAX];
     struct bench_histogram latencies;
-} load = {.port = 2379, .connections = 64, .value_size = 100, .keys = 100000, .watchers = 1000, .seconds = 10};
+} load = {
+    .port = 2379, .connections = 64, .value_size = 100, .keys = 100000, .count = 1000, .on_a_stream = 1, .seconds = 10};
 
 static uint64_t now_ns(void)
 {
@@ -96,23 +112,32 @@ static uint8_t *field(uint8_t *to, unsigned number, const void *bytes, size_t si
     return mempcpy(to, bytes, size);
 }
 
-static uint8_t *key_field(uint8_t *to, unsigned number)
+static uint8_t *number_field(uint8_t *to, unsigned number, unsigned value)
+{
+    for (*to++ = (uint8_t)(number << 3); value > 127; value >>= 7)
+        *to++ = (uint8_t)(value | 128);
+    *to++ = (uint8_t)value;
+    return to;
+}
+
+static uint8_t *key_field(uint8_t *to, unsigned field_number, unsigned number)
 {
     char key[KEY_SIZE] = "key:";
     for (int at = KEY_SIZE - 1; at >= 4; at--, number /= 10)
         key[at] = (char)('0' + number % 10);
-    return field(to, 1, key, sizeof key);
+    return field(to, field_number, key, sizeof key);
 }
 
 static uint8_t *put_fields(uint8_t *to, unsigned number)
 {
-    return field(key_field(to, number), 2, load.value, load.value_size);
+    return field(key_field(to, 1, number), 2, load.value, load.value_size);
 }
 
-static unsigned random_key(void)
+/* The first of so many. */
+static unsigned random_key(unsigned count)
 {
     load.random = load.random * 6364136223846793005u + 1442695040888963407u;
-    return load.kind == WATCH ? 0 : (unsigned)(load.random >> 32) % load.keys;
+    return load.kind == WATCH ? 0 : (unsigned)(load.random >> 32) % (load.keys - count + 1);
 }
 
 static bool is_filling(void)
@@ -124,15 +149,27 @@ static uint8_t *compose(uint8_t *to, enum kind kind)
 {
     uint8_t inner[VALUE_SIZE_MAX + 64], op[sizeof inner];
     if (kind == PUT)
-        return put_fields(to, random_key());
+        return put_fields(to, random_key(1));
     if (kind == FILL)
         return put_fields(to, load.filled++);
     if (kind == GET)
-        return key_field(to, random_key());
-    if (kind == WATCH)
-        return field(to, 1, inner, (size_t)(key_field(inner, 0) - inner));
-    for (unsigned count = 0; count < BULK_KEYS && load.filled < load.keys; count++) {
-        size_t size = (size_t)(put_fields(inner, load.filled++) - inner);
+        return key_field(to, 1, random_key(1));
+    if (kind >= WATCH) {
+        uint8_t *end = number_field(key_field(inner, 1, kind == WATCH ? 0 : load.watches), 3, kind == RESUME);
+        load.watches++;
+        return field(to, 1, inner, (size_t)(end - inner));
+    }
+    unsigned first = kind == BULK ? load.filled : random_key(load.count), end = first + load.count;
+    if (kind == RANGE || kind == PAGE)
+        return number_field(key_field(key_field(to, 1, first), 2, kind == PAGE ? load.keys : end), 3, load.count);
+    if (kind == BULK)
+        end = load.filled = first + BULK_KEYS < load.keys ? first + BULK_KEYS : load.keys;
+    for (unsigned key = first; key < end; key++) {
+        if (kind == TXN) { /* its mod_revision is greater than 0 */
+            uint8_t *compared = number_field(key_field(number_field(number_field(op, 1, 1), 2, 2), 3, key), 6, 0);
+            to = field(to, 1, op, (size_t)(compared - op));
+        }
+        size_t size = (size_t)(put_fields(inner, key) - inner);
         to = field(to, 2, op, (size_t)(field(op, 2, inner, size) - op));
     }
     return to;
@@ -146,7 +183,7 @@ static ssize_t give_request(nghttp2_session *session, int32_t stream, uint8_t *o
     memcpy(out, call->request + call->request_sent, size);
     call->request_sent += size;
     if (size == left)
-        *flags |= NGHTTP2_DATA_FLAG_EOF | (call->kind == WATCH ? NGHTTP2_DATA_FLAG_NO_END_STREAM : 0);
+        *flags |= NGHTTP2_DATA_FLAG_EOF | (call->kind >= WATCH ? NGHTTP2_DATA_FLAG_NO_END_STREAM : 0);
     return (ssize_t)size;
 }
 
@@ -158,21 +195,25 @@ static nghttp2_nv header(const char *name, const char *value)
 
 static void begin_call(struct connection *connection, struct call *call, enum kind kind)
 {
-    uint8_t *request = call->request != NULL ? call->request
-                                             : zeros(kind == BULK ? BULK_KEYS : 1, load.value_size + 64);
-    uint32_t size = (uint32_t)(compose(request + PREFIX_SIZE, kind) - request - PREFIX_SIZE);
-    memcpy(request + 1, &(uint32_t){htonl(size)}, sizeof size);
-    *call = (struct call){.kind = kind, .request = request, .request_size = PREFIX_SIZE + size, .sent_ns = now_ns()};
+    unsigned messages = kind >= WATCH ? load.on_a_stream : 1;
+    unsigned keys = kind == BULK ? BULK_KEYS : kind == TXN ? load.count : messages;
+    uint8_t *request = call->request != NULL ? call->request : zeros(keys, load.value_size + 64), *end = request;
+    for (uint8_t *prefix = request; messages-- > 0; prefix = end) {
+        end = compose(prefix + PREFIX_SIZE, kind);
+        memcpy(prefix + 1, &(uint32_t){htonl((uint32_t)(end - prefix - PREFIX_SIZE))}, sizeof(uint32_t));
+    }
+    *call =
+        (struct call){.kind = kind, .request = request, .request_size = (size_t)(end - request), .sent_ns = now_ns()};
     const nghttp2_nv headers[] = {header(":method", "POST"),
                                   header(":scheme", "http"),
-                                  header(":path", paths[kind]),
+                                  header(":path", path_of(kind)),
                                   header(":authority", "127.0.0.1"),
                                   header("content-type", "application/grpc"),
                                   header("te", "trailers")};
     require(nghttp2_submit_request(connection->session, NULL, headers, sizeof headers / sizeof *headers,
                                    &(nghttp2_data_provider){{.ptr = call}, give_request}, call) > 0,
             "a call cannot be begun");
-    load.open_calls += kind != WATCH;
+    load.open_calls += kind < WATCH;
 }
 
 /* ---- responses ---- */
@@ -188,7 +229,8 @@ static void measure(uint64_t sent_ns)
 
 static void take_response(struct call *call)
 {
-    if (call->responses++ == load.round && call->kind == WATCH && --load.unheard == 0 && load.round > 0)
+    call->responses++;
+    if (call->kind >= WATCH && --load.unheard == 0 && load.round > 0)
         measure(load.writer->call.sent_ns);
 }
 
@@ -225,14 +267,14 @@ static int take_header(nghttp2_session *session, const nghttp2_frame *frame, con
 static int take_end(nghttp2_session *session, int32_t stream, uint32_t error, void *context)
 {
     struct call *call = nghttp2_session_get_stream_user_data(session, stream);
-    require(call->kind != WATCH, "the server has ended a watch");
+    require(call->kind < WATCH, "the server has ended a watch");
     load.open_calls--;
     load.errors += !call->succeeded;
-    if (load.kind == WATCH)
+    if (load.kind >= WATCH)
         return 0;
     if (call->succeeded)
         measure(call->sent_ns);
-    if (!is_filling() || load.filled < load.keys)
+    if (is_filling() ? load.filled < load.keys : now_ns() < load.end_ns)
         begin_call(context, call, load.kind);
     return 0;
 }
@@ -289,18 +331,21 @@ static void take_input(int epoll)
         receive(events[at].data.ptr);
 }
 
-static void begin_calls(struct connection *connections, int epoll)
+static void begin_watches(struct connection *connections, int epoll)
 {
-    struct call *watches = zeros(load.watchers, sizeof *watches);
-    for (; load.kind == WATCH && load.unheard < load.watchers; load.unheard++)
-        begin_call(&connections[load.unheard % load.connections], &watches[load.unheard], WATCH);
-    for (unsigned at = 0; at < load.connections; at++) {
-        if (load.kind != WATCH && (!is_filling() || load.filled < load.keys))
-            begin_call(&connections[at], &connections[at].call, load.kind);
+    struct call *streams = zeros(load.count / load.on_a_stream, sizeof *streams);
+    for (unsigned at = 0; load.watches < load.count; at++)
+        begin_call(&connections[at % load.connections], &streams[at], load.kind);
+    for (unsigned at = 0; at < load.connections; at++)
         flush(&connections[at]);
-    }
-    while (load.unheard > 0)
+    for (load.unheard = load.count * (load.kind == RESUME ? 2 : 1); load.unheard > 0;)
         take_input(epoll);
+}
+
+static void pause_after_line(void)
+{
+    if (load.pauses && puts("") >= 0 && fflush(stdout) == 0)
+        getchar();
 }
 
 /* Returns the seconds that were measured. */
@@ -309,27 +354,34 @@ static double run(void)
     int epoll = epoll_create1(EPOLL_CLOEXEC);
     struct connection *connections = zeros(load.connections + 1, sizeof *connections);
     load.writer = &connections[load.connections];
-    for (unsigned at = 0; at < load.connections + (load.kind == WATCH); at++)
+    for (unsigned at = 0; at < load.connections + (load.kind >= WATCH); at++)
         open_connection(&connections[at], epoll);
-    begin_calls(connections, epoll);
+    if (load.kind >= WATCH)
+        begin_watches(connections, epoll);
+    pause_after_line();
     load.warm_ns = now_ns() + (uint64_t)(load.warm_seconds * 1e9);
-    uint64_t end_ns = load.warm_ns + (uint64_t)(load.seconds * 1e9);
-    while (is_filling() ? load.open_calls > 0 : now_ns() < end_ns || load.replies + load.errors == 0) {
-        if (load.kind == WATCH && load.unheard == 0 && load.open_calls == 0) {
-            load.round++;
-            load.unheard = load.watchers;
-            begin_call(load.writer, &load.writer->call, PUT);
-            flush(load.writer);
-        }
-        take_input(epoll);
+    load.end_ns = load.warm_ns + (uint64_t)(load.seconds * 1e9);
+    for (unsigned at = 0; load.kind < WATCH && at < load.connections && load.filled < load.keys; at++) {
+        begin_call(&connections[at], &connections[at].call, load.kind);
+        flush(&connections[at]);
+    }
+    for (;; take_input(epoll)) {
+        if (load.open_calls + load.unheard > 0)
+            continue;
+        if (load.kind < WATCH || (load.replies > 0 && now_ns() >= load.end_ns))
+            break;
+        load.round++;
+        load.unheard = load.kind == WATCH ? load.count : 1;
+        begin_call(load.writer, &load.writer->call, PUT);
+        flush(load.writer);
     }
     return (double)(now_ns() - load.warm_ns) / 1e9;
 }
 
 static bool read_options(int argc, char **argv)
 {
-    for (int option; (option = getopt(argc, argv, "p:c:s:w:d:k:t:n:")) != -1;) {
-        double number = option != '?' ? atof(optarg) : 0;
+    for (int option; (option = getopt(argc, argv, "p:c:s:w:d:k:t:n:g:i")) != -1;) {
+        double number = option != '?' && option != 'i' ? atof(optarg) : 0;
         switch (option) {
         case 'p':
             load.port = (unsigned)number;
@@ -350,7 +402,13 @@ static bool read_options(int argc, char **argv)
             load.keys = (unsigned)number;
             break;
         case 'n':
-            load.watchers = (unsigned)number;
+            load.count = (unsigned)number;
+            break;
+        case 'g':
+            load.on_a_stream = (unsigned)number;
+            break;
+        case 'i':
+            load.pauses = true;
             break;
         case 't':
             for (load.kind = PUT; load.kind < KINDS && strcmp(optarg, kind_names[load.kind]) != 0;)
@@ -360,8 +418,8 @@ static bool read_options(int argc, char **argv)
             return false;
         }
     }
-    return optind == argc && load.kind < KINDS && load.keys > 0 && load.connections > 0 && load.watchers > 0 &&
-           load.value_size <= VALUE_SIZE_MAX;
+    return optind == argc && load.kind < KINDS && load.keys > 0 && load.connections > 0 && load.count > 0 &&
+           load.on_a_stream > 0 && load.count % load.on_a_stream == 0 && load.value_size <= VALUE_SIZE_MAX;
 }
 
 int main(int argc, char **argv)
@@ -378,5 +436,6 @@ int main(int argc, char **argv)
            (double)bench_histogram_quantile(latencies, 500) / 1e3,
            (double)bench_histogram_quantile(latencies, 990) / 1e3,
            (double)bench_histogram_quantile(latencies, 999) / 1e3, (double)latencies->max / 1e3);
+    pause_after_line();
     return 0;
 }

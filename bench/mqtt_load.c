@@ -1,9 +1,9 @@
 /* A load of MQTT 3.1.1: mqtt_load PORT QOS PUBLISHERS IN_FLIGHT SUBSCRIBERS SECONDS
  *
- * Every subscriber gets every message. It prints how many messages arrive in a second at all subscribers together.
+ * Every subscriber gets every message. It prints how many messages arrive at all subscribers together, and in a second.
  * Publishers stay at most AHEAD_MAX messages ahead of the slowest subscriber, so no broker gains by queueing or
  * dropping, and a lost message stops the load with an error. Sessions are lasting ones where the quality of service
- * is 1. */
+ * is not 0. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/tcp.h>
@@ -64,8 +64,12 @@ static void take(struct client *client, uint8_t first, struct span body)
     if (first >> 4 == MQTT_PUBLISH) {
         client->received++;
         if ((first & 6) != 0 && wire_take_binary(&body, &topic) && wire_take_fixed(&body, 2, &id))
-            wire_put_fixed(begin(client, MQTT_PUBACK, 0, 2), 2, id);
-    } else if (first >> 4 == MQTT_PUBACK) {
+            wire_put_fixed(begin(client, (first & 4) != 0 ? MQTT_PUBREC : MQTT_PUBACK, 0, 2), 2, id);
+    } else if (first >> 4 == MQTT_PUBREC) {
+        wire_put_bytes(begin(client, MQTT_PUBREL, 2, 2), body);
+    } else if (first >> 4 == MQTT_PUBREL) {
+        wire_put_bytes(begin(client, MQTT_PUBCOMP, 0, 2), body);
+    } else if (first >> 4 == MQTT_PUBACK || first >> 4 == MQTT_PUBCOMP) {
         client->in_flight--;
     } else if (body.size >= 2 && body.data[body.size - 1] == (first >> 4 == MQTT_SUBACK ? qos : 0)) {
         client->greetings++;
@@ -119,10 +123,10 @@ static void join(struct client *client, int port, unsigned place, struct span to
 static void publish(struct client *client, struct span topic)
 {
     static const uint8_t payload[PAYLOAD_SIZE];
-    wire_put_binary(begin(client, MQTT_PUBLISH, qos << 1, 2 + topic.size + 2 * qos + PAYLOAD_SIZE), topic);
-    wire_put_fixed(&client->out, 2 * qos, client->last_id = client->last_id % UINT16_MAX + 1);
+    wire_put_binary(begin(client, MQTT_PUBLISH, qos << 1, 2 + topic.size + 2 * (qos > 0) + PAYLOAD_SIZE), topic);
+    wire_put_fixed(&client->out, 2 * (qos > 0), client->last_id = client->last_id % UINT16_MAX + 1);
     wire_put_bytes(&client->out, span_of(payload, PAYLOAD_SIZE));
-    client->in_flight += qos;
+    client->in_flight += qos > 0;
 }
 
 int main(int argc, char **argv)
@@ -131,7 +135,7 @@ int main(int argc, char **argv)
     unsigned publishers = argc == 7 ? atoi(argv[3]) : 0, in_flight = argc == 7 ? atoi(argv[4]) : 0;
     unsigned count = publishers + (argc == 7 ? atoi(argv[5]) : 0);
     struct client *clients = calloc(CLIENTS_MAX, sizeof *clients);
-    if (publishers == 0 || count <= publishers || count > CLIENTS_MAX || in_flight > 500 || (qos = atoi(argv[2])) > 1)
+    if (publishers == 0 || count <= publishers || count > CLIENTS_MAX || in_flight > 500 || (qos = atoi(argv[2])) > 2)
         fail("usage: mqtt_load PORT QOS PUBLISHERS IN_FLIGHT SUBSCRIBERS SECONDS");
     char name[32];
     snprintf(name, sizeof name, "load/%d", (int)getpid());
@@ -156,6 +160,7 @@ int main(int argc, char **argv)
             slowest = i >= publishers && clients[i].received < slowest ? clients[i].received : slowest;
         }
     }
-    printf("ops=%.0f\n", (double)(sent * (count - publishers)) / (now_s() - began_s));
+    double arrived = (double)(sent * (count - publishers));
+    printf("arrived=%.0f ops=%.0f\n", arrived, arrived / (now_s() - began_s));
     return 0;
 }

@@ -19,10 +19,14 @@ POINTS = {"Put, 1 connection": ("put", 1), "Put, 64 connections": ("put", 64),
 Figures = dict[str, float]
 
 
+def command(bench: Bench, port: int, kind: str, connections: int, keys: int, *more: object) -> list[str]:
+    return [bench.compiled("etcd_load", "-lnghttp2"),
+            *map(str, ("-p", port, "-t", kind, "-c", connections, "-d", VALUE_SIZE, "-k", keys, *more))]
+
+
 def load(bench: Bench, port: int, kind: str, connections: int, seconds: float = 0, keys: int = KEYS) -> Figures:
-    figures = bench.figures([bench.compiled("etcd_load", "-lnghttp2"), "-p", str(port), "-t", kind, "-c",
-                             str(connections), "-s", str(seconds), "-w", str(seconds / 5), "-d", str(VALUE_SIZE), "-k",
-                             str(keys), "-n", str(WATCHERS)])
+    figures = bench.figures(command(bench, port, kind, connections, keys, "-s", seconds, "-w", seconds / 5, "-n",
+                                    WATCHERS))
     if figures["errors"] > 0:
         raise Failure(f"{figures['errors']:.0f} calls of the load {kind} have failed at port {port}")
     return figures

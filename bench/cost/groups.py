@@ -170,15 +170,16 @@ def prepare(folder: str, program: str) -> None:
         key.write(os.urandom(256))
 
 
-def turn(cluster: Cluster, mode: str, guarantee: str, seconds: float) -> dict[str, float]:
-    loads = [cluster.load(node, mode, guarantee, seconds) for node in NODES]
+def turn(cluster: Cluster, mode: str, guarantee: str, seconds: float, size: int = 1024) -> dict[str, float]:
+    loads = [cluster.load(node, mode, guarantee, seconds, size) for node in NODES]
     lines = [cluster.line(load) for load in loads]
     for load in loads:
         load.wait()
     cluster.stop(loads)
     if len({line["order"] for line in lines}) != 1:
         raise cluster.failure("the members delivered in different orders")
-    return {name: statistics.median(float(line[name]) for line in lines) for name in ("rate", "p50_us", "p99_us")}
+    return {name: statistics.median(float(line[name]) for line in lines)
+            for name in ("seen", "rate", "p50_us", "p99_us")}
 
 
 def speed(bench: Bench, folder: str) -> None:

@@ -45,7 +45,7 @@ class Broker(NamedTuple):
 
 def packet(first: int, head: bytes, text: str, tail: bytes = b"") -> bytes:
     body = head + len(text).to_bytes(2, "big") + text.encode() + tail
-    return bytes([first, len(body)]) + body
+    return bytes([first, len(body)] if len(body) < 128 else [first, len(body) % 128 + 128, len(body) // 128]) + body
 
 
 def session(port: int, name: str) -> socket.socket:
@@ -112,10 +112,10 @@ def rabbitmq(programs: str, folder: str, base: int) -> Iterator[Broker]:
 
 
 @contextlib.contextmanager
-def lockstep(bench: Bench, kind: Kind, base: int) -> Iterator[Broker]:
+def lockstep(bench: Bench, kind: Kind, base: int, nodes: int = 3, polls: bool = True) -> Iterator[Broker]:
     """At the leader of the group mqtt."""
     first = base + PORTS - 3  # above the ports that the nodes will take
-    with bench.running(kind(3, 0, "--mqtt-port", str(first))) as system:
+    with bench.running(kind(nodes, 0, "--mqtt-port", str(first), polls=polls)) as system:
         wait_for("lockstep", first)
         rows = json.loads(subprocess.run([bench.options.program, "status", "-p", str(system.port()), "-o", "json"],
                                          capture_output=True, check=False).stdout)

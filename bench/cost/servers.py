@@ -4,6 +4,7 @@ import argparse
 import itertools
 import math
 import re
+import resource
 import socket
 import ssl
 import subprocess
@@ -124,12 +125,18 @@ def processor_us(pid: int) -> float:
     return time.clock_gettime(~pid << 3 | 2) * 1e6
 
 
-def wait_while(condition: Callable[[], bool], what: str) -> None:
+def children_us() -> float:
+    """Of the processor, of those that have ended."""
+    used = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return (used.ru_utime + used.ru_stime) * 1e6
+
+
+def wait_while(condition: Callable[[], bool], what: str, pause_s: float = 0.05) -> None:
     deadline = time.monotonic() + PATIENCE_S
     while condition():
         if time.monotonic() > deadline:
             raise Failure(f"{what} after {PATIENCE_S} s")
-        time.sleep(0.05)
+        time.sleep(pause_s)
 
 
 def wait_for_checkpoints(system: System) -> None:
