@@ -258,6 +258,19 @@ class Moving(WithCluster):
         self.same(self.theirs, back)
         self.assertEqual(back("FCALL twice 0 21"), 42)
 
+    def test_strings_share_commands_among_other_keys(self) -> None:
+        draw = random.Random(1)
+        for db in 0, 3, 4:
+            self.theirs("SELECT", db)
+            values = (draw.choice([str(number), "ab" * draw.randrange(100), draw.randbytes(3000).hex(), ""])
+                      for number in range(300))
+            self.theirs.mset({f"{db}:{number}": value for number, value in enumerate(values)} | {"long": "x" * 40000})
+            self.theirs.lines([f"PEXPIREAT {db}:{number} {LATER_MS}" for number in range(0, 300, 7)] +
+                              [f"ZADD z {score} m{score}" for score in ("0.1", "-inf", "1e300", "5e-324", "-3")])
+        self.theirs("SAVE")
+        self.ends(self.start("import", self.file))
+        self.same(self.theirs, self.ours)
+
     def test_large_values_go_in_pieces(self):
         fill(self.theirs)
         self.theirs("SAVE")

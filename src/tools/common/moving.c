@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
-#include <uv.h>
 
 #include "base/address_space.h"
 #include "base/escape.h"
@@ -21,14 +21,22 @@
 static const char *name;
 static const char *_Atomic left_behind;
 static struct heap *heap;
-static uint64_t said_ns;
+static int64_t said_ns;
 
 static const size_t HEAP_BYTES = (size_t)16 << 30;
+
+/* It is read for each key, and the exact clock costs several times as much. */
+static int64_t coarse_ns(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
+    return (int64_t)now.tv_sec * NS_PER_S + now.tv_nsec;
+}
 
 static void begin(const char *subcommand, size_t size)
 {
     name = subcommand;
-    said_ns = uv_hrtime();
+    said_ns = coarse_ns();
     signal(SIGXFSZ, SIG_IGN); /* a write beyond `ulimit -f` then fails like any other */
     for (; heap == NULL && size >= 64 << 20; size /= 2)
         heap = heap_create_system(size);
@@ -102,12 +110,12 @@ void moving_say(const char *format, ...)
     print_escaped(stdout, format, arguments);
     va_end(arguments);
     fflush(stdout);
-    said_ns = uv_hrtime();
+    said_ns = coarse_ns();
 }
 
 bool moving_progress_due(void)
 {
-    return uv_hrtime() - said_ns >= NS_PER_S;
+    return coarse_ns() - said_ns >= NS_PER_S;
 }
 
 static bool is_plain(uint8_t byte)

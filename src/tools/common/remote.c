@@ -30,13 +30,25 @@ static enum cluster_outcome connect_next(struct remote *remote)
     return outcome;
 }
 
+void remote_send_ahead(struct remote *remote)
+{
+    const struct buffer *bytes = &remote->requests.bytes;
+    struct resp_client *client = remote->nodes.link.client;
+    if (client == NULL || remote->is_sent)
+        return;
+    moving_require_memory(resp_client_append_bytes(client, bytes->data, bytes->size) == OK);
+    remote->send_status = resp_client_flush(client);
+    remote->is_sent = true;
+}
+
 /* NULL, or what went wrong and may pass. */
 static const char *converse(struct remote *remote, struct resp_value *answers)
 {
     const struct requests *requests = &remote->requests;
     struct cluster_link *link = &remote->nodes.link;
-    moving_require_memory(resp_client_append_bytes(link->client, requests->bytes.data, requests->bytes.size) == OK);
-    int status = resp_client_flush(link->client);
+    remote_send_ahead(remote);
+    remote->is_sent = false;
+    int status = remote->send_status;
     while (status == OK && answers->count < requests->count) {
         struct resp_value *answer = &answers->items[answers->count++];
         status = resp_client_read(link->client, answer);

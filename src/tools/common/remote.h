@@ -14,6 +14,8 @@ struct remote {
     int64_t patience_ns;
 
     struct requests requests; /* for the next exchange */
+    bool is_sent;             /* by remote_send_ahead, with that status */
+    int send_status;
     struct failover nodes;
     char why[CLUSTER_WHY_SIZE];
 };
@@ -36,6 +38,9 @@ void remote_open(struct remote *remote);
  * `try` does it once; false when that failed in a way that may pass. `ask` repeats them then, and takes no error. */
 bool remote_try(struct remote *remote, struct resp_value *answers);
 struct resp_value remote_ask(struct remote *remote);
+/* The first half of remote_try, which must be called next. The requests stay, and the cluster works on them meanwhile.
+ */
+void remote_send_ahead(struct remote *remote);
 /* Between two tries, unless patience has run out. `since_ns` is 0 before the first. */
 void remote_pause(struct remote *remote, uint64_t *since_ns);
 

@@ -41,7 +41,8 @@ void batch_open(struct batch *batch, struct remote *remote)
     if (remote_has_prefixes(remote) && remote_misses_groups(remote))
         moving_fail(
             "the cluster has groups with prefixes, and an import must see their keys; run CONFIG SET database-scope all-groups at each node");
-    *batch = (struct batch){.remote = remote, .number = watch_mark(remote)};
+    *batch = (struct batch){.remote = remote, .number = watch_mark(remote), .sent = moving_allocate(sizeof *batch)};
+    *batch->sent = (struct batch){};
     batch->word_size_max = ask_limit(remote, "proto-max-bulk-len");
     batch->request_size_max = ask_limit(remote, "client-query-buffer-limit");
     batch->piece_size = batch->word_size_max / 2 < BATCH_BYTES ? (size_t)(batch->word_size_max + 1) / 2 : BATCH_BYTES;
@@ -171,6 +172,9 @@ void batch_refuse_oversized(const struct batch *batch, const struct request_word
 static void refuse_oversized(const struct batch *batch)
 {
     struct request_words words = {.memory.heap = moving_heap()};
+    size_t size = batch->writes.bytes.size;
+    if (size <= WORDS_MAX && size <= (size_t)batch->word_size_max && size <= (size_t)batch->request_size_max)
+        return;
     for (struct span rest = buffer_span(&batch->writes.bytes); request_take(&rest, &words);)
         batch_refuse_oversized(batch, &words);
     buffer_free(&words.memory);
@@ -195,18 +199,24 @@ static bool can_be_divided(const struct batch *batch)
     return batch->divisions.size > 0 && first->count < batch->writes.count;
 }
 
-/* True when it is known to have happened. The mark is away meanwhile, so that no SWAPDB takes it along. `too_much` is
- * set if EXEC has failed as a whole, as for the sum of its work or of its answers, and its parts may yet succeed. */
-static bool try_commit(struct batch *batch, int64_t number, bool *too_much)
+/* The mark is away meanwhile, so that no SWAPDB takes it along. */
+static void send_writes(struct batch *batch)
 {
     struct requests *requests = &batch->remote->requests;
-    size_t count = batch->writes.count;
     requests_add(requests, "MULTI");
     requests_add(requests, "DEL " BATCH_MARK);
     requests_append(requests, &batch->writes);
     requests_add(requests, "SELECT 0");
-    requests_add(requests, "SET " BATCH_MARK " %d", number);
+    requests_add(requests, "SET " BATCH_MARK " %d", batch->next_number);
     requests_add(requests, "EXEC");
+    remote_send_ahead(batch->remote);
+}
+
+/* True when those writes are known to have happened. `too_much` is set if EXEC has failed as a whole, as for the sum of
+ * its work or of its answers, and its parts may yet succeed. */
+static bool take_answers(struct batch *batch, bool *too_much)
+{
+    size_t count = batch->writes.count;
     struct resp_value answers;
     if (!remote_try(batch->remote, &answers))
         return false;
@@ -241,24 +251,32 @@ static void clear(struct batch *batch)
     batch->errors_allowed.size = batch->divisions.size = 0;
 }
 
-/* False if nothing has happened, and the writes must be divided. */
-static bool commit_whole(struct batch *batch)
+static void begin_commit(struct batch *batch)
 {
-    int64_t number = draw_number(), found;
+    batch->next_number = draw_number();
+    if (watch_mark(batch->remote) != batch->number)
+        lose_mark();
+    send_writes(batch);
+}
+
+/* False if nothing has happened, and the writes must be divided. */
+static bool end_commit(struct batch *batch)
+{
     bool too_much = false;
-    for (uint64_t since_ns = 0; (found = watch_mark(batch->remote)) != number;) {
+    for (uint64_t since_ns = 0; !take_answers(batch, &too_much); send_writes(batch)) {
+        if (!too_much)
+            remote_pause(batch->remote, &since_ns);
+        int64_t found = watch_mark(batch->remote);
+        if (found == batch->next_number) {
+            moving_say("a transaction was executed once, but its answers are lost and cannot be checked for errors");
+            break;
+        }
         if (found != batch->number)
             lose_mark();
         if (too_much)
             return false;
-        if (try_commit(batch, number, &too_much))
-            break;
-        if (!too_much)
-            remote_pause(batch->remote, &since_ns);
     }
-    if (found == number)
-        moving_say("a transaction was executed once, but its answers are lost and cannot be checked for errors");
-    batch->number = number;
+    batch->number = batch->next_number;
     return true;
 }
 
@@ -286,7 +304,8 @@ static void commit_parts(struct batch *batch)
         }
         moving_append(&part.writes.bytes, span_of(batch->writes.bytes.data + from.size, divisions[i].size - from.size));
         part.writes.count += divisions[i].count - from.count;
-        (void)commit_whole(&part); /* it has no divisions */
+        begin_commit(&part);
+        (void)end_commit(&part); /* it has no divisions */
         clear(&part);
     }
     batch->number = part.number;
@@ -295,14 +314,35 @@ static void commit_parts(struct batch *batch)
     buffer_free(&part.errors_allowed);
 }
 
+static void await_sent(struct batch *batch)
+{
+    struct batch *sent = batch->sent;
+    if (sent->writes.count == 0)
+        return;
+    if (!end_commit(sent))
+        commit_parts(sent);
+    batch->number = sent->number;
+    clear(sent);
+}
+
+/* The two batches swap their buffers. */
+static void send_next(struct batch *batch)
+{
+    refuse_oversized(batch);
+    await_sent(batch);
+    const struct batch empty = *batch->sent;
+    *batch->sent = *batch;
+    batch->writes = empty.writes;
+    batch->divisions = empty.divisions;
+    batch->errors_allowed = empty.errors_allowed;
+    begin_commit(batch->sent);
+}
+
 void batch_commit(struct batch *batch)
 {
-    if (batch->writes.count == 0)
-        return;
-    refuse_oversized(batch);
-    if (!commit_whole(batch))
-        commit_parts(batch);
-    clear(batch);
+    if (batch->writes.count > 0)
+        send_next(batch);
+    await_sent(batch);
 }
 
 void batch_divide(struct batch *batch)
@@ -310,7 +350,7 @@ void batch_divide(struct batch *batch)
     if (batch->indivisible)
         return;
     if (batch->writes.bytes.size >= BATCH_BYTES || batch->writes.count >= BATCH_COMMANDS) {
-        batch_commit(batch);
+        send_next(batch);
         batch_select(batch, batch->db);
     } else if (batch->writes.count > 0) {
         note_division(batch);

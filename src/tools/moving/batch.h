@@ -1,7 +1,8 @@
 /* The writes of an import, each executed exactly once, whatever becomes of nodes and connections.
  *
  * They go in numbered transactions, one at a time. Each watches the key BATCH_MARK and leaves its number there. So the
- * key says whether one without an answer has happened, and of two copies on their way only one can. */
+ * key says whether one without an answer has happened, and of two copies on their way only one can. While the
+ * cluster executes one, the next is put together. */
 #ifndef LOCKSTEP_CLI_MOVING_BATCH_H
 #define LOCKSTEP_CLI_MOVING_BATCH_H
 
@@ -20,6 +21,9 @@ struct batch {
     int64_t db, word_size_max, request_size_max;
     struct buffer divisions;      /* where batch_divide could have committed, each a struct division (batch.c) */
     struct buffer errors_allowed; /* the places of such commands among the writes, each a size_t */
+
+    struct batch *sent;  /* the transaction that the cluster is working on, if it has writes */
+    int64_t next_number; /* that this transaction leaves in the mark */
 };
 
 /* Writes nothing. */
@@ -34,7 +38,7 @@ void batch_allow_error(struct batch *batch);
 void batch_refuse_oversized(const struct batch *batch, const struct request_words *words);
 void batch_refuse_size(const struct batch *batch, struct span key, size_t size);
 void batch_refuse_sum(const struct batch *batch, struct span key, size_t words, size_t size);
-/* Between two commands: commits if enough has gathered. */
+/* Between two commands: sends the writes if enough have gathered. Nobody else may use the remote until batch_commit. */
 void batch_divide(struct batch *batch);
 /* If the cluster refuses the writes as one transaction, they go one by one, as far as batch_divide has allowed. */
 void batch_commit(struct batch *batch);

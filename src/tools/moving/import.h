@@ -19,6 +19,10 @@ struct import {
 
     int64_t keys[KV_DATABASES], key_count, libraries; /* in the snapshots that have been checked */
     int64_t copied;
+
+    struct requests strings; /* an open MSET */
+    int64_t strings_db;
+    struct buffer unpacked;
 };
 
 struct shard {
@@ -49,6 +53,10 @@ void import_compare_counts(struct import *import, const int64_t keys[KV_DATABASE
 bool import_check_record(struct import *import, const struct rdb_record *record);
 /* Writes a key in place of what it held. */
 void import_value(struct import *import, const struct rdb_record *record);
+/* The same for a short string of a snapshot, which may wait for others until import_write_strings. False: it is none.
+ */
+bool import_gather_string(struct import *import, const struct rdb_record *record);
+void import_write_strings(struct import *import);
 
 /* --- import_command.c --- */
 

@@ -41,20 +41,24 @@ static void copy_library(struct shard *shard, struct span code)
 void import_copy_snapshot(struct shard *shard, struct rdb_file *file)
 {
     struct import *import = shard->import;
-    struct batch *batch = &import->batch;
     rdb_file_rewind(file);
-    for (struct rdb_record record; rdb_file_next(file, &record); batch_divide(batch)) {
+    for (struct rdb_record record; rdb_file_next(file, &record);) {
         if (record.unsupported[0] != '\0')
             continue;
         if (rdb_record_is_library(&record)) {
             copy_library(shard, record.name);
             continue;
         }
-        import_value(import, &record);
+        if (!import_gather_string(import, &record)) {
+            import_value(import, &record);
+            batch_divide(&import->batch);
+        }
         import->copied++;
         if (moving_progress_due())
             moving_say("copying: %" PRId64 " of %" PRId64 " keys", import->copied, import->key_count);
     }
+    import_write_strings(import);
+    batch_commit(&import->batch);
     rdb_file_close(file);
 }
 

@@ -1,10 +1,11 @@
 /* A key of an RDB file as commands: one RESTORE, or for a large value pieces, which no limit of a command hinders and
- * which keep no node busy for long. */
-#include <stdio.h>
-
+ * which keep no node busy for long. Short strings go by SET, or share an MSET, which costs a node far less. */
 #include "tools/moving/import.h"
+#include "base/number.h"
 #include "contract/command.h"
 #include "service/kv/dump/rdb_stream.h"
+
+enum { GATHERED_SHARE = 8 }; /* of a piece, at which an MSET ends; no string in it is larger */
 
 struct pieces {
     struct import *import;
@@ -48,9 +49,8 @@ static void add_string(struct batch *batch, struct span key, struct span string)
 
 static void put_scored(struct requests *writes, const struct rdb_part *part)
 {
-    char score[32];
-    snprintf(score, sizeof score, "%.17g", part->score);
-    requests_put(writes, "%b %b", span_string(score), part->name);
+    char score[NUMBER_DOUBLE_SIZE_MAX];
+    requests_put(writes, "%b %b", span_of(score, number_print_score(score, part->score)), part->name);
 }
 
 /* During an import the cluster keeps every deadline after the epoch, however long ago it was. */
@@ -173,12 +173,51 @@ bool import_check_record(struct import *import, const struct rdb_record *record)
     return true;
 }
 
+static bool is_short_string(const struct import *import, const struct rdb_record *record)
+{
+    return record->tag == RDB_STRING && record->idle_s < 0 && record->frequency < 0 &&
+           record->name.size + record->string_size <= import->batch.piece_size / GATHERED_SHARE;
+}
+
+static struct span string_of(struct import *import, const struct rdb_record *record)
+{
+    import->unpacked.heap = moving_heap();
+    return rdb_read_string(&(struct rdb_reader){.rest = record->value}, &import->unpacked);
+}
+
+bool import_gather_string(struct import *import, const struct rdb_record *record)
+{
+    struct requests *strings = &import->strings;
+    if (!is_short_string(import, record) || record->deadline_ms != KV_NEVER)
+        return false;
+    if (record->db != import->strings_db || strings->open.size > import->batch.piece_size / GATHERED_SHARE)
+        import_write_strings(import);
+    if (strings->open_count == 0)
+        requests_put(strings, "MSET");
+    import->strings_db = record->db;
+    requests_put(strings, "%b %b", record->name, string_of(import, record));
+    return true;
+}
+
+void import_write_strings(struct import *import)
+{
+    if (import->strings.open_count == 0)
+        return;
+    batch_select(&import->batch, import->strings_db);
+    requests_end(&import->strings);
+    requests_append(&import->batch.writes, &import->strings);
+    requests_clear(&import->strings);
+    batch_divide(&import->batch);
+}
+
 void import_value(struct import *import, const struct rdb_record *record)
 {
     int64_t deadline_ms = record->deadline_ms == KV_NEVER ? 0 : kept_ms(record->deadline_ms);
     batch_select(&import->batch, record->db);
     if (goes_in_pieces(import, record))
         add_pieces(import, record, deadline_ms);
+    else if (deadline_ms != 0 && is_short_string(import, record))
+        requests_add(&import->batch.writes, "SET %b %b PXAT %d", record->name, string_of(import, record), deadline_ms);
     else
         add_restore(&import->batch, record, deadline_ms, false);
 }

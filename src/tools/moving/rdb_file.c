@@ -154,6 +154,8 @@ static bool measure_part(void *context, const struct rdb_part *part)
     }
     raise_to(&record->part_size_max, size);
     raise_to(&record->entry_words_max, words);
+    if (part->kind == PART_STRING)
+        record->string_size = part->name.size;
     if (part->kind == PART_HEAD)
         record->groups = measuring->reader->rest;
     return measuring->any = true;

@@ -15,6 +15,7 @@ struct rdb_record {
     int64_t idle_s, frequency; /* -1: not known */
     /* A part is what one command must carry whole, such as a field with its value, or an entry. A string has none. */
     size_t word_size_max, part_size_max, entry_words_max;
+    size_t string_size;   /* of a string, unpacked */
     struct span groups;   /* the end of a stream's value, with its consumer groups and iids */
     char unsupported[64]; /* why lockstep cannot take it (unsupported.h); empty: it can */
 };
