@@ -52,6 +52,7 @@ struct backup_form {
     uint32_t k, m; /* 1+0 for one file */
     const struct secret *secret;
     struct piece_disks *disks; /* NULL: all pieces are needed; else up to m may be lost while it is written */
+    bool is_scratch; /* a plain file that only this command reads, with its checksums, so it need not be durable */
 };
 
 struct backup_writer;
@@ -72,7 +73,7 @@ struct backup_writer {
     const struct backup_carrier *carrier; /* NULL: it writes to the backup's own files */
     struct packed *packed;                /* NULL: it is plain, in `file` */
     int file;
-    bool stream;
+    bool stream, is_scratch;
     struct archive_place place, saved;
     uint64_t checked; /* bytes of a plain file that were read back, */
     uint32_t crc;     /* and of those since */

@@ -214,7 +214,8 @@ bool backup_append(struct backup_writer *out, const struct backup_paths *paths, 
     struct stat status;
     const char *path = paths->list[0];
     bool output = strcmp(path, "-") == 0;
-    *out = (struct backup_writer){.name = output ? "standard output" : path, .file = -1};
+    *out =
+        (struct backup_writer){.name = output ? "standard output" : path, .file = -1, .is_scratch = form->is_scratch};
     if (paths->count == 1 && (output || (stat(path, &status) == 0 && !S_ISREG(status.st_mode)))) {
         begin_stream(out, output, form);
         return true;
@@ -269,6 +270,8 @@ static void read_back(struct backup_writer *writer)
 {
     uint8_t block[BLOCK_SIZE];
     uint32_t crc = 0;
+    if (writer->is_scratch)
+        return;
     if (is_regular(writer->file))
         sync_and_drop_cache(writer);
     if (writer->stream)

@@ -34,11 +34,12 @@ static struct recording *begin(const char *directory, uint32_t file, const struc
 {
     struct recording *recording = moving_allocate(sizeof *recording);
     *recording = (struct recording){.news = news, .file = file, .path = tape_path_of(directory, file)};
-    recording->wish = (struct backup_wish){.remote = wish->remote,
-                                           .hold_ns = wish->hold_ns,
-                                           .paths = backup_paths_of((char *[]){recording->path.text}, 1, nullptr),
-                                           .form = {.k = 1, .secret = &recording->wish.secret},
-                                           .on_copied = publish};
+    recording->wish =
+        (struct backup_wish){.remote = wish->remote,
+                             .hold_ns = wish->hold_ns,
+                             .paths = backup_paths_of((char *[]){recording->path.text}, 1, nullptr),
+                             .form = {.k = 1, .secret = &recording->wish.secret, .is_scratch = wish->is_short},
+                             .on_copied = publish};
     recording->saving = saving_begin(&recording->wish, donors, nullptr);
     return recording;
 }
