@@ -8,6 +8,8 @@
 #include <cmocka.h>
 
 #include "base/heap_system.h"
+#include "base/random.h"
+#include "base/test_seed.h"
 #include "front/etcd/grpc.h"
 #include "front/etcd/watch/watch.h"
 #include "protocol/registry.h"
@@ -26,13 +28,15 @@ static struct etcd_front *front;
 static struct client {
     void *connection;
     bool reads, closed, resumed;
-    size_t heard; /* bytes */
+    size_t heard;        /* bytes */
+    struct buffer *kept; /* those bytes, unless it is NULL */
 } clients[CLIENTS];
 
 static void take_output(struct client *client)
 {
     size_t size = client->reads ? kind->output(client->connection).size : 0;
     client->heard += size;
+    assert_true(client->kept == NULL || buffer_append(client->kept, kind->output(client->connection).data, size));
     kind->output_sent(client->connection, size);
     client->closed = kind->closing(client->connection) && kind->output(client->connection).size == 0;
 }
@@ -100,6 +104,12 @@ static void range_by_grpc(struct client *client, uint32_t stream)
     send_frame(client, NGHTTP2_DATA, NGHTTP2_FLAG_END_STREAM, stream, BYTES("\0\0\0\0\3\n\1k"));
 }
 
+static void begin_watch_stream(struct client *client, uint32_t stream)
+{
+    send_frame(client, NGHTTP2_HEADERS, NGHTTP2_FLAG_END_HEADERS, stream,
+               BYTES("\x83\x0f\x10\020application/grpc\x04\031/etcdserverpb.Watch/Watch"));
+}
+
 static void range_by_json(struct client *client)
 {
     kind->receive(client->connection,
@@ -110,8 +120,7 @@ static void watch_by_grpc(struct client *client, uint32_t streams)
 {
     greet_by_grpc(client, WIDE_WINDOW_BYTES);
     for (uint32_t stream = 1; stream < 2 * streams; stream += 2) {
-        send_frame(client, NGHTTP2_HEADERS, NGHTTP2_FLAG_END_HEADERS, stream,
-                   BYTES("\x83\x0f\x10\020application/grpc\x04\031/etcdserverpb.Watch/Watch"));
+        begin_watch_stream(client, stream);
         send_frame(client, NGHTTP2_DATA, 0, stream, BYTES("\0\0\0\0\5\n\3\n\1k"));
     }
 }
@@ -600,6 +609,91 @@ static void a_long_read_ends_with_its_connection(void **state)
     assert_true(list_is_empty(&front->long_reads) && heap_used(heap) < before + 2 * LARGE_BYTES);
 }
 
+/* ---- thousands of watchers on one stream, of which the one with the id N watches key N % CROWD_KEYS ---- */
+
+enum { CROWD_WATCHERS = 3000, CROWD_KEYS = 1500, CROWD_REVISIONS = 120, CROWD_TXN_KEYS = 100 };
+static bool crowd_changes[CROWD_REVISIONS + 1][CROWD_KEYS];
+
+static void change_for_crowd(struct random *dice, int revision)
+{
+    static const uint8_t value[600];
+    struct buffer command = {.heap = heap};
+    struct names_writer writer = names_begin_kv(&command);
+    names_write_txn(&writer, &(struct names_txn){.successes = CROWD_TXN_KEYS});
+    for (uint64_t i = 0, first = random_below(dice, CROWD_KEYS), size = random_below(dice, sizeof value);
+         i < CROWD_TXN_KEYS; i++) {
+        uint16_t key = (uint16_t)((first + i) % CROWD_KEYS);
+        names_write_put(&writer, &(struct names_put){.key = span_of(&key, sizeof key), .value = {value, size}});
+        crowd_changes[revision][key] = true;
+    }
+    assert_true(names_end(&writer) && ask_begin(&front->access, &(struct ask){.command = buffer_span(&command)}));
+    buffer_free(&command);
+    machine->bench->now_ns += 10 * NS_PER_MS;
+    settle();
+}
+
+/* The first revision from that one on in which the watcher's key changes. */
+static int64_t change_from(int64_t id, int64_t revision)
+{
+    while (revision <= CROWD_REVISIONS && !crowd_changes[revision][id % CROWD_KEYS])
+        revision++;
+    return revision;
+}
+
+/* Each watcher must have got exactly the changes from its `next` on. */
+static void assert_crowd_has_heard(struct buffer *frames, int64_t next[CROWD_WATCHERS])
+{
+    struct buffer data = {.heap = frames->heap};
+    for (const uint8_t *at = frames->data, *end; at < frames->data + frames->size; at = end) {
+        end = at + FRAME_HEAD_SIZE + (__builtin_bswap32(load_u32(at)) >> 8);
+        assert_true(at[3] != NGHTTP2_DATA ||
+                    buffer_append(&data, at + FRAME_HEAD_SIZE, (size_t)(end - at) - FRAME_HEAD_SIZE));
+    }
+    for (size_t at = 0, size; at < data.size; at += 5 + size) {
+        size = __builtin_bswap32(load_u32(data.data + at + 1));
+        Etcdserverpb__WatchResponse *response = etcdserverpb__watch_response__unpack(NULL, size, data.data + at + 5);
+        int64_t id = response->watch_id;
+        for (size_t i = 0; i < response->n_events; next[id]++)
+            assert_int_equal(response->events[i++]->kv->mod_revision, next[id] = change_from(id, next[id]));
+        etcdserverpb__watch_response__free_unpacked(response, NULL);
+    }
+    for (int64_t id = 0; id < CROWD_WATCHERS; id++)
+        assert_true(change_from(id, next[id]) > CROWD_REVISIONS);
+}
+
+/* The history has few revisions and many changes, and the client reads only now and then. */
+static void a_crowd_that_resumes_gets_each_event_once(void **state)
+{
+    (void)state;
+    static int64_t next[CROWD_WATCHERS];
+    struct buffer frames = {.heap = heap_create_system(256 << 20)};
+    struct random dice;
+    bool has_passed = false;
+    int revision = 2;
+    random_seed(&dice, test_seed("etcd_memory_test"));
+    while (revision < CROWD_REVISIONS * 3 / 4)
+        change_for_crowd(&dice, revision++);
+    clients[0].kept = &frames;
+    greet_by_grpc(&clients[0], WIDE_WINDOW_BYTES);
+    begin_watch_stream(&clients[0], 1);
+    for (int id = 0; id < CROWD_WATCHERS; id++) {
+        uint8_t request[] = {0, 0, 0, 0, 8, '\n', 6, '\n', 2, 0, 0, 3 << 3, 0};
+        memcpy(request + 9, &(uint16_t){(uint16_t)(id % CROWD_KEYS)}, 2);
+        next[id] = request[12] = (uint8_t)(1 + random_below(&dice, (uint64_t)revision));
+        send_frame(&clients[0], NGHTTP2_DATA, 0, 1, span_of(request, sizeof request));
+    }
+    for (; revision <= CROWD_REVISIONS; revision++) {
+        clients[0].reads = random_chance(&dice, 3, 4);
+        take_output(&clients[0]);
+        change_for_crowd(&dice, revision);
+        has_passed |= front->feed->pass.next > 0;
+    }
+    all_read(true);
+    assert_true(has_passed && watch_feed_count_behind(front->feed) == 0);
+    assert_crowd_has_heard(&frames, next);
+    heap_destroy_system(frames.heap);
+}
+
 static bool take_place(void *context, struct outside_place *place, const char *address, struct known_user *user)
 {
     (void)context, (void)place, (void)address, (void)user;
@@ -650,6 +744,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_long_read_of_a_named_revision_fails_after_a_compaction, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_long_read_ends_with_its_connection, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_large_event_reaches_all_by_grpc, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_crowd_that_resumes_gets_each_event_once, set_up, tear_down),
         cmocka_unit_test_setup_teardown(small_events_reach_many_streams, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_large_event_waits_for_slow_clients_of_json, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_response_keeps_no_memory_for_what_has_left, set_up, tear_down),

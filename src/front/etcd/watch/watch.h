@@ -35,6 +35,7 @@ struct watcher {
     bool prev_kv, no_put, no_delete, fragments, wants_progress;
     bool had_events; /* since the last progress notification was due */
     bool goes_on;    /* it began before any compaction that it meets */
+    bool knows_pass; /* it has awaited or joined one */
     enum { PASS_NONE, PASS_AWAITED, PASS_JOINED } pass;
     int64_t alone_ns;   /* until then it waits for no pass, unless others do */
     int64_t retry_ns;   /* its last piece brought it no further, and it reads none before then */
@@ -70,7 +71,9 @@ struct watch_pass {
     struct link joined, awaiting; /* watchers */
     int64_t next;                 /* as in the feed; one that has joined has had all events before it */
     uint64_t skip;
-    int64_t from_ns; /* the next pass does not begin before */
+    int64_t from_ns;   /* the next pass does not begin before */
+    int64_t last_ns;   /* nor does it wait beyond this for those that keep coming */
+    int64_t far_until; /* one piece from this revision has not reached the feed, so none from an earlier one would */
     bool asking;
 };
 
@@ -83,6 +86,8 @@ struct watch_feed {
     uint32_t group;
     int64_t next;       /* the cursor; 0: not known yet */
     uint64_t skip;      /* not 0: it stands inside that revision (names_watch) */
+    int64_t light_from; /* from here to the cursor, the history has made one piece of `light_bytes` */
+    size_t light_bytes;
     uint64_t index;     /* of the copy, when the feed last caught up with it */
     bool due;           /* it is to read now, whatever the index */
     bool skips;         /* the piece at its cursor could not be read, so it is to go on from the present */

@@ -9,6 +9,9 @@ enum {
     SMALL_BYTES = ETCD_ROOM_BYTES / 2, /* of events; half leaves room for the encoding of their response */
     FEED_PIECES_A_TURN = 64,
     BEHIND_PIECES_A_TURN = 16, /* so that other work gets between */
+    BURST_BYTES_A_WATCHER = 256,
+    BURST_BYTES_MAX = 2 << 20,
+    PIECE_HEAD_BYTES = 256, /* about what it costs to turn to a watcher */
 };
 /* Without a copy, the feed polls often after a change, and less and less often while nothing happens. */
 static const int64_t REST_NS_MIN = NS_PER_MS, REST_NS_MAX = 50 * NS_PER_MS;
@@ -30,8 +33,8 @@ static bool is_current(const struct watcher *watcher)
 
 static void move_feed(struct watch_feed *feed, int64_t next)
 {
-    feed->next = next;
-    feed->skip = 0;
+    feed->light_from = feed->next = next;
+    feed->light_bytes = feed->skip = 0;
 }
 
 /* Of a piece that has ended inside a revision: the events of the revisions before. */
@@ -76,6 +79,16 @@ static bool can_take(const struct watch_feed *feed, const struct watch_stream *s
            (size <= SMALL_BYTES && etcd_connection_unread(connection) <= SMALL_BYTES);
 }
 
+/* Thousands of watchers on one stream would fill its room with one small event each, and most would fall behind. So
+ * their connection may hold about as much again as they take themselves. */
+static bool has_room_for_burst(const struct watch_stream *stream)
+{
+    const struct etcd_call *call = stream->call;
+    size_t bytes = smaller((uint64_t)stream->count * BURST_BYTES_A_WATCHER, BURST_BYTES_MAX);
+    return etcd_call_has_room(call) ||
+           (!etcd_call_is_over(call) && call->connection != NULL && etcd_connection_unread(call->connection) < bytes);
+}
+
 void watch_feed_serve(struct watch_feed *feed, struct watch_stream *stream)
 {
     if (gathers(feed, stream) && stream->queued.next == NULL)
@@ -116,6 +129,7 @@ void watch_feed_add_stream(struct watch_feed *feed, struct watch_stream *stream)
 {
     if (list_is_empty(&feed->streams)) {
         move_feed(feed, 0);
+        feed->pass.far_until = 0;
         feed->group = feed->front->group.number;
         feed->progress_ns = access_clock_ns(&feed->front->access) + feed->progress_interval_ns;
     }
@@ -251,11 +265,15 @@ void watch_feed_hand_out(struct watch_feed *feed, bool of_pass, struct span even
     struct watcher *watcher = touch_all(feed, of_pass, is_inside ? events : whole_revisions(events, piece));
     for (; watcher != NULL; watcher = watcher->next_touched) {
         const struct watch_stream *stream = watcher->stream;
-        if (!is_inside && etcd_call_has_room(stream->call) && can_take(feed, stream, watcher->events.size))
+        if (!is_inside && has_room_for_burst(stream) && can_take(feed, stream, watcher->events.size))
             watcher_send_events(watcher, watcher->events, piece->next - 1);
         else if (watcher->next < piece->next + (is_inside && piece->skip > 0))
             watch_feed_leave_cursor(feed, watcher);
         watcher->events = (struct span){0};
+    }
+    if (!of_pass) {
+        feed->light_from = is_inside ? INT64_MAX : *next;
+        feed->light_bytes = events.size;
     }
     *next = piece->next;
     *skip = is_inside ? piece->skip : 0;
@@ -387,6 +405,8 @@ static void advance(struct watch_feed *feed, struct watcher *watcher, int64_t ne
     /* The feed has heard from the group of more than this copy has yet, or the events of a deletion are not there. */
     if (!has_moved && watcher->next < watch_feed_reach(feed))
         watcher->retry_ns = feed->front->access.now_ns + REST_NS_MAX;
+    if (has_moved && next < watch_feed_reach(feed))
+        feed->pass.far_until = later(feed->pass.far_until, watcher->next);
     watcher->next = has_moved ? next : watcher->next;
     watcher->goes_on = true;
     link_remove(&watcher->behind);
@@ -451,15 +471,28 @@ static void on_own_piece(const struct ask *ask, const struct answer *answer)
     }
 }
 
+/* What a watcher's next piece costs, in bytes. That is known if it lacks only the last piece of the feed, as do those
+ * of a stream that had no room for all their events. Any other piece may pass over much that it does not show. */
+static size_t cost_of_piece(const struct watch_feed *feed, const struct watcher *watcher)
+{
+    size_t full = WATCH_BYTES_A_TURN / BEHIND_PIECES_A_TURN;
+    return watcher->next >= feed->light_from && !feed->due ? smaller(feed->light_bytes, full) : full;
+}
+
+/* It may have lacked room for that, or not have seemed far behind, when it began. */
+static bool goes_to_pass(struct watch_feed *feed, struct watcher *watcher)
+{
+    return !watcher->knows_pass && watcher->goes_on && feed->gatherer != watcher && watch_pass_add(feed, watcher);
+}
+
 /* The streams take turns, and so do the watchers of each. */
 static void catch_up(struct watch_feed *feed, bool has_copy)
 {
     if (feed->gatherer == NULL && !list_is_empty(&feed->waiting))
         list_append(&feed->queue, feed->waiting.next);
-    for (size_t i = 0, bytes = 0;
-         i < BEHIND_PIECES_A_TURN && bytes < WATCH_BYTES_A_TURN && !list_is_empty(&feed->queue) && !feed->catching_up &&
-         feed->catch_up_ns <= feed->front->access.now_ns;
-         i++) {
+    for (size_t bytes = 0; bytes < WATCH_BYTES_A_TURN && !list_is_empty(&feed->queue) && !feed->catching_up &&
+                           feed->catch_up_ns <= feed->front->access.now_ns;
+         bytes += PIECE_HEAD_BYTES) {
         struct watch_stream *stream = LINK_OWNER(list_take(&feed->queue), struct watch_stream, queued);
         bool is_gatherer = gathers(feed, stream);
         if (list_is_empty(&stream->behind) || (!is_gatherer && !etcd_call_has_room(stream->call)))
@@ -469,6 +502,11 @@ static void catch_up(struct watch_feed *feed, bool has_copy)
             continue;
         }
         struct watcher *watcher = first_behind(stream);
+        if (goes_to_pass(feed, watcher)) {
+            watch_feed_serve(feed, stream);
+            continue;
+        }
+        size_t cost = cost_of_piece(feed, watcher);
         bool composed = compose(feed, &(struct names_watch){.key = watcher->node.key,
                                                             .end = watcher->node.end,
                                                             .from = watcher->next,
@@ -485,7 +523,7 @@ static void catch_up(struct watch_feed *feed, bool has_copy)
             feed->reader = watcher;
         else
             etcd_call_lacks_memory(stream->call);
-        bytes += feed->reply.size;
+        bytes += larger(cost, feed->reply.size);
     }
 }
 

@@ -2,11 +2,14 @@
  *
  * A piece with all keys costs as much as many that pass over all but a few, so a pass is made only for a crowd.
  * Whatever is unusual, such as a compaction or a slow client, is left to the watcher's own reads. */
+#include "base/compare.h"
 #include "base/time.h"
 #include "front/etcd/watch/watch.h"
 
 enum { FAR_REVISIONS = 256, CROWD = 16 };
-static const int64_t COMPANY_NS = 20 * NS_PER_MS; /* for which a watcher waits for others */
+/* A watcher waits so long for others. While more keep coming it waits up to the second time, or there would be a pass
+ * for every few of them. */
+static const int64_t COMPANY_NS = 20 * NS_PER_MS, COMPANY_NS_MAX = 500 * NS_PER_MS;
 
 static struct watcher *watcher_at(struct link *link)
 {
@@ -20,11 +23,15 @@ bool watch_pass_add(struct watch_feed *feed, struct watcher *watcher)
     bool joins = !list_is_empty(&pass->joined) && watcher->next >= pass->next + (pass->skip > 0);
     /* One that has found no company reads for itself for a while, instead of waiting after each piece. */
     bool was_alone = watcher->alone_ns > now_ns && list_is_empty(&pass->joined) && list_is_empty(&pass->awaiting);
-    if (watcher->next + FAR_REVISIONS > feed->next || was_alone || !etcd_call_has_room(watcher->stream->call))
+    bool is_far = watcher->next + FAR_REVISIONS <= feed->next || watcher->next <= pass->far_until;
+    if (!is_far || was_alone || !etcd_call_has_room(watcher->stream->call))
         return false;
     if (!joins && list_is_empty(&pass->awaiting))
-        pass->from_ns = now_ns + COMPANY_NS;
+        pass->last_ns = now_ns + COMPANY_NS_MAX;
+    if (!joins)
+        pass->from_ns = earlier(now_ns + COMPANY_NS, pass->last_ns);
     watcher->pass = joins ? PASS_JOINED : PASS_AWAITED;
+    watcher->knows_pass = true;
     watcher->stream->passing++;
     list_append(joins ? &pass->joined : &pass->awaiting, &watcher->behind);
     return true;
