@@ -1,5 +1,6 @@
 /* Reads an operation into steps (names_state.h), and refuses what etcd refuses without a look at its keys. */
 #include "base/array.h"
+#include "base/hash.h"
 #include "base/panic.h"
 #include "service/names/names_state.h"
 
@@ -143,14 +144,37 @@ static bool collide(const struct names_step *earlier, const struct names_step *l
            covers(&later->deletion, earlier->put.key);
 }
 
+/* A Bloom filter of the keys so far spares nearly all steps of a long Txn the comparison with all others. */
+static void note_possible_collisions(struct names *names)
+{
+    uint32_t seen[NAMES_TXN_STEPS_MAX];
+    bool has_put = false, has_range = false;
+    memset(seen, 0, names->step_count * sizeof *seen);
+    for (struct names_step *step = names->steps; step < names->steps + names->step_count; step++) {
+        bool is_put = step->kind == NAMES_PUT;
+        if (!is_put && (step->kind != NAMES_DELETE || step->deletion.end.size > 0)) {
+            step->may_collide = step->kind == NAMES_DELETE && has_put;
+            has_range |= step->kind == NAMES_DELETE;
+            continue;
+        }
+        struct span key = is_put ? step->put.key : step->deletion.key;
+        uint64_t hash = hash_keyed(names->store.spec->hash_key, key.data, key.size);
+        uint32_t *word = &seen[(uint32_t)(hash >> 32) % names->step_count];
+        uint32_t bits = 1u << hash % 32 | 1u << hash / 32 % 32;
+        step->may_collide = (*word & bits) == bits || (is_put && has_range);
+        *word |= bits;
+        has_put |= is_put;
+    }
+}
+
 /* Compares all that lies in different operations of one list, and moves `at` behind that list. */
 static bool list_collides(const struct names_step *steps, uint32_t *at, uint32_t count)
 {
     uint32_t first = *at;
     for (; count > 0; count--, *at = steps[*at].next)
-        for (uint32_t before = first; before < *at; before = steps[before].next)
-            for (uint32_t a = before; a < steps[before].next; a++)
-                for (uint32_t b = *at; b < steps[*at].next; b++)
+        for (uint32_t b = *at; b < steps[*at].next; b++)
+            for (uint32_t before = first; steps[b].may_collide && before < *at; before = steps[before].next)
+                for (uint32_t a = before; a < steps[before].next; a++)
                     if (collide(&steps[a], &steps[b], a != before && b != *at))
                         return true;
     return false;
@@ -168,6 +192,8 @@ enum names_error names_parse(struct names *names, struct wire *argument)
         read_notes(names, argument);
     if (argument->bad || (error == NAMES_OK && !wire_is_used_up(argument)))
         return NAMES_MALFORMED;
+    if (error == NAMES_OK && names->step_count > 1)
+        note_possible_collisions(names);
     for (uint32_t i = 0; error == NAMES_OK && i < names->step_count; i++) {
         const struct names_step *step = &names->steps[i];
         if (step->kind != NAMES_TXN)

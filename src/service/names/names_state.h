@@ -300,10 +300,11 @@ enum names_error names_signers(struct names_call *call);
 
 /* An operation or a compare. A Txn's steps follow it in the order of the request. */
 struct names_step {
-    uint8_t kind;   /* enum names_kind, or STEP_COMPARE */
-    bool succeeded; /* of a Txn, once its compares have been judged */
-    bool taken;     /* it is in the branches that are executed */
-    uint32_t next;  /* the first step behind this one and all its parts */
+    uint8_t kind;     /* enum names_kind, or STEP_COMPARE */
+    bool succeeded;   /* of a Txn, once its compares have been judged */
+    bool may_collide; /* with an earlier step (names_parse.c) */
+    bool taken;       /* it is in the branches that are executed */
+    uint32_t next;    /* the first step behind this one and all its parts */
     union {
         struct names_range range;
         struct names_put put;
