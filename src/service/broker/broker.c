@@ -370,6 +370,12 @@ static void *create(struct heap *heap, const struct group_spec *spec)
     return broker;
 }
 
+static void restore_begin(void *self)
+{
+    broker_forget_absent(self);
+    row_store_restore_begin(self);
+}
+
 static void trim(struct buffer *buffer)
 {
     if (buffer->capacity > SCRATCH_KEPT_MAX)
@@ -408,7 +414,7 @@ const struct service broker_service = {
     .checkpoint_begin = row_store_checkpoint_begin,
     .checkpoint_next = row_store_checkpoint_next,
     .checkpoint_end = row_store_checkpoint_end,
-    .restore_begin = row_store_restore_begin,
+    .restore_begin = restore_begin,
     .restore_next = row_store_restore_next,
     .restore_end = row_store_restore_end,
     .digest = row_store_digest,

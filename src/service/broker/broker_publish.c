@@ -3,6 +3,7 @@
  * From LEVEL_STEPS on, a message with very many subscribers is a *broadcast*: it is stored, and each following tick or
  * batch gives it to some more sessions. No step is taken until all have it. So clients cannot tell it from a message
  * that was spread at once, and it ends even if its publisher's node dies. But the node does other work in between. */
+#include "base/compare.h"
 #include "proto/mqtt/mqtt_packet.h"
 #include "service/broker/broker_state.h"
 
@@ -79,6 +80,24 @@ struct choice {
     int fit;
 };
 
+/* The first member from `from` up to `end` that has a connection or QoS 0, or else `end`. Thousands may be away, and
+ * each message would look at them all, so it notes those that it has passed. */
+static uint64_t pass_absent(struct broker *broker, uint64_t rank, uint64_t size, uint64_t from, uint64_t end)
+{
+    struct buffer *absent = &broker->scratch[SCRATCH_ABSENT];
+    if (absent->size == 0 || broker->absent_share != rank)
+        memset(scratch_grow(broker_scratch(broker, SCRATCH_ABSENT), size), 0, size);
+    broker->absent_share = rank;
+    for (uint8_t *at = absent->data + from; (at = memchr(at, 0, (size_t)(absent->data + end - at))) != NULL; *at = 1) {
+        struct session session;
+        struct match match = member_at(broker, rank + 1 + (uint64_t)(at - absent->data));
+        broker_session_load(broker, match.session, &session);
+        if (session_is_connected(&session) || (match.options & BROKER_OPTION_QOS) == 0)
+            return (uint64_t)(at - absent->data);
+    }
+    return end;
+}
+
 /* The members take turns, but one that cannot take the message now is passed over for one that can. */
 static struct choice choose(struct broker *broker, uint64_t rank, const struct letter *letter, uint64_t looks_max,
                             unsigned least_qos)
@@ -88,6 +107,15 @@ static struct choice choose(struct broker *broker, uint64_t rank, const struct l
     struct choice best = {.fit = -1};
     for (uint64_t i = 0; i < size && i < looks_max && best.fit < (i < SHARE_LOOKS ? FIT_OPEN : FIT_BUSY); i++) {
         uint64_t member = (turn + i) % size;
+        if (i >= SHARE_LOOKS && best.fit >= (letter->message.qos > 0 ? FIT_AWAY : FIT_DEAF)) {
+            /* No absent one can be better. They count as if they had been looked at. */
+            uint64_t end = member + smaller(size - member, smaller(size, looks_max) - i);
+            uint64_t passed = pass_absent(broker, rank, size, member, end) - member;
+            broker->effort += passed;
+            i += passed - (passed > 0);
+            if (passed > 0)
+                continue;
+        }
         struct match match = member_at(broker, rank + 1 + member);
         int fit = (match.options & BROKER_OPTION_QOS) >= least_qos ? fitness(broker, match, letter) : FIT_DEAF;
         best = fit > best.fit ? (struct choice){member, fit} : best;
@@ -134,13 +162,10 @@ enum row_room broker_share_give_to_present(struct broker *broker, uint64_t rank,
     *is_used = best.fit >= FIT_BUSY && offer_in_turn(broker, rank, letter, best.member);
     if (best.fit >= FIT_BUSY)
         return ROOM_THERE;
-    for (uint64_t last = rank + broker_share_size(broker, rank); last > rank; last--) {
-        struct session session;
-        struct match match = member_at(broker, last);
-        broker_session_load(broker, match.session, &session);
-        if (session_is_connected(&session) && (match.options & BROKER_OPTION_QOS) != 0)
+    uint64_t size = broker_share_size(broker, rank);
+    for (uint64_t member = 0; (member = pass_absent(broker, rank, size, member, size)) < size; member++)
+        if ((member_at(broker, rank + 1 + member).options & BROKER_OPTION_QOS) != 0)
             return ROOM_COMING;
-    }
     return ROOM_LACKING;
 }
 

@@ -14,10 +14,19 @@ bool broker_get(struct broker *broker, enum broker_row row, struct item_key key,
     return true;
 }
 
+static bool is_connected(struct span session)
+{
+    return load_u64(session.data + offsetof(struct session, link.node)) != 0;
+}
+
 void broker_set(struct broker *broker, enum broker_row row, struct item_key key, struct span value)
 {
     uint64_t rank;
-    if (items_search(&broker->rows[row], &key, &rank, NULL))
+    struct item old;
+    bool exists = items_search(&broker->rows[row], &key, &rank, &old);
+    if (row == ROW_SUBSCRIPTIONS || (row == ROW_SESSIONS && exists && is_connected(value) && !is_connected(old.value)))
+        broker_forget_absent(broker);
+    if (exists)
         items_assign(&broker->rows[row], rank, value);
     else
         items_insert(&broker->rows[row], rank, &key, value);
@@ -28,6 +37,8 @@ bool broker_remove(struct broker *broker, enum broker_row row, struct item_key k
     uint64_t rank;
     if (!items_search(&broker->rows[row], &key, &rank, NULL))
         return false;
+    if (row == ROW_SUBSCRIPTIONS)
+        broker_forget_absent(broker);
     items_erase(&broker->rows[row], rank, 1);
     return true;
 }

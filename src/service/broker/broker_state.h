@@ -198,6 +198,7 @@ enum scratch {
     SCRATCH_PLANS,
     SCRATCH_PUSH,
     SCRATCH_WALK,
+    SCRATCH_ABSENT,
     SCRATCH_COUNT
 };
 
@@ -217,6 +218,10 @@ struct broker {
     struct buffer scratch[SCRATCH_COUNT];
     struct outbox *outboxes;
     uint32_t outbox_count, outbox_capacity;
+
+    /* SCRATCH_ABSENT is empty, or has a byte for each member of the share with this rank: 1 if it has QoS 1 or 2, and
+     * was found without a connection. That outlasts the command, but is no part of the state, and changes no result. */
+    uint64_t absent_share;
 };
 
 static inline bool broker_speaks(const struct broker *broker, uint32_t level)
@@ -244,6 +249,12 @@ static inline struct buffer *broker_scratch(struct broker *broker, enum scratch 
 {
     broker->scratch[which].size = 0;
     return &broker->scratch[which];
+}
+
+/* When a subscription changes, a session gets a connection, or the state is replaced. */
+static inline void broker_forget_absent(struct broker *broker)
+{
+    (void)broker_scratch(broker, SCRATCH_ABSENT);
 }
 
 static inline void scratch_add(struct buffer *scratch, struct span bytes)

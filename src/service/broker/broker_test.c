@@ -1,7 +1,9 @@
 /* What broker_model_test.c leaves out: shares, limits, costs, batches, and commands that are malformed. */
+#include "base/hash.h"
 #include "base/random.h"
 #include "base/test_seed.h"
 #include "service/broker/broker_logins.h"
+#include "service/broker/broker_state.h"
 #include "service/broker/broker_testing.h"
 
 static int set_up(void **state)
@@ -291,6 +293,37 @@ static void the_first_member_that_returns_gets_what_waited_for_the_others(void *
                  "4 publish 4 t=3 q1; ");
     rig_step(rig, 1, connecting(5, "a"));
     assert_null(strstr(text_take(&rig->links[1].heard), "5 publish"));
+}
+
+/* The number is what a broker gives that looks at each absent member in turn, as those of earlier releases do. */
+static void passing_absent_members_changes_no_state_and_no_effort(void **state)
+{
+    static const char *const filters[] = {"$share/g/t", "$share/g/t", "$share/g/t", "$share/h/#"};
+    struct rig *rig = *state;
+    struct random random;
+    uint64_t sum = 0;
+    random_seed(&random, 1);
+    for (uint64_t connection = 2; connection < 6000; connection++) {
+        uint64_t bits = random_u64(&random), kind = connection < 300 ? 0 : bits % 64;
+        char client[8];
+        snprintf(client, sizeof client, "%u", (unsigned)(bits >> 8) % 200);
+        struct broker_step member = connecting(connection, client);
+        member.connect.queue_max = member.connect.receive_max = (uint16_t)(1 + (bits >> 32) % 20);
+        member.connect.expiry_s = (uint32_t)(bits >> 40) % 60;
+        if (kind < 3) {
+            join(rig, 2, member, kind == 2 ? NULL : filters[bits >> 48 & 3], (uint8_t)((bits >> 52) % 8 > 0));
+        } else if (kind == 3 && (bits >> 8 & 1) != 0) {
+            rig_end_link(rig, 2);
+            rig_open_link(rig, 2);
+        } else {
+            rig_step(rig, 1, publishing(1, kind < 8 ? "u" : "t", "x", (uint8_t)(kind % 4 > 0)));
+        }
+        sum = hash_mix(sum, ((struct broker *)rig->self)->effort);
+        rig_wait(rig, 10);
+        sum = hash_mix(sum, connection % 100 == 0 ? broker_service.digest(rig->self) : 0);
+        forget(rig);
+    }
+    assert_int_equal(sum, UINT64_C(0x84832f9ca17b4019));
 }
 
 static void refuse(struct rig *rig, uint64_t connection, uint16_t packet, uint8_t reason)
@@ -738,6 +771,7 @@ int main(void)
         TEST(a_verdict_counts_only_for_the_login_that_was_listed),
         TEST(a_client_that_its_node_has_sent_away_has_time_to_return),
         TEST(the_first_member_that_returns_gets_what_waited_for_the_others),
+        TEST(passing_absent_members_changes_no_state_and_no_effort),
         TEST(a_broker_that_has_lost_its_state_counts_above_the_former),
         TEST(a_later_group_counts_above_a_dropped_one_although_the_clocks_were_set_back),
         TEST(members_of_a_share_take_turns),
