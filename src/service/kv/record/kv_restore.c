@@ -15,6 +15,7 @@
 #include "service/kv/record/kv_record_head.h"
 #include "service/kv/lock/kv_lock.h"
 #include "service/kv/shard/kv_shard.h"
+#include "service/kv/store/items_pile.h"
 #include "service/kv/tx/tx.h"
 #include "service/kv/wait/kv_wait.h"
 
@@ -245,6 +246,24 @@ static bool take_item_head(struct kv *kv)
 static bool awaits_item(const struct kv_restore *restore)
 {
     return restore->take == take_item_head && restore->missing == RECORD_ITEM_HEAD_SIZE && !is_merging(restore);
+}
+
+/* Takes that item, and those behind it that have come whole, in full leaves. A short row stays one leaf. */
+static bool lay_items(struct kv *kv, struct item item, struct span *bytes)
+{
+    struct kv_restore *restore = &kv->restore;
+    struct items_layer layer;
+    if (items_count(&restore->row) > 0 && !items_is_tree(&restore->row))
+        return add_item(kv, item);
+    for (items_lay_begin(&layer, &restore->row);; restore->items--) {
+        if (!kv_store_has_room(kv, item.key.size + item.value.size + ITEM_ROOM))
+            return false;
+        items_lay(&layer, item);
+        if (restore->items == 0 || !kv_record_next_item(bytes, RECORD_FORM, &item))
+            break;
+    }
+    items_lay_end(&layer);
+    return next_item(kv);
 }
 
 static bool take_entry(struct kv *kv)
@@ -546,7 +565,7 @@ bool kv_restore_next(void *self, struct span bytes)
     while (!restore->failed && restore->take != NULL) {
         struct item item;
         if (awaits_item(restore) && kv_record_next_item(&bytes, RECORD_FORM, &item)) {
-            restore->failed = !add_item(kv, item);
+            restore->failed = !lay_items(kv, item, &bytes);
             continue;
         }
         size_t size = restore->missing < bytes.size ? (size_t)restore->missing : bytes.size;
