@@ -120,6 +120,8 @@ static const struct entry *stored_next(struct stored_walk *walk)
 {
     while (walk->table != nullptr) {
         const struct entry *entry = kv_table_next(walk->table, &walk->cursor);
+        if (entry != nullptr)
+            kv_table_fetch_value_ahead(walk->table, &walk->cursor);
         if (belongs(walk->group, walk->side, entry))
             return entry;
         if (entry == nullptr) {
