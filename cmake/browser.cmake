@@ -22,8 +22,8 @@ string(JOIN "|" left_out
   "^lab/world/clients/dns_client\\.c"
   "^src/service/kv/script/script_(machine|stack|hooks)\\.c"
   "^lab/own/c/"
-  "^lab/(replay|cli/lessons)/"
-  "^lab/cli/(main|scenario_process|diagram|explore.*|mutants|new|protocols|recordings|replay)\\.c"
+  "^lab/(program|replay|cli/lessons)/"
+  "^lab/cli/(main|scenario_process|diagram|explore.*|mutants|new|protocols|recordings|replay|sim_program)\\.c"
   "^lessons/module\\.c")
 lockstep_module(trace EXCEPT "${left_out}" LIBRARIES lockstep_libraries
   DIR lab lessons lib/check lib/embedded lib/group lib/protocol lib/stations src/access src/base src/contract src/front

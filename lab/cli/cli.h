@@ -16,4 +16,8 @@ const struct subcommand *plan_variant(const char *word);
  * is asked for it is any. */
 const struct protocol *subcommand_protocol(const struct subcommand *command, int argc, char **argv);
 
+/* `lockstep sim --bin`, which has options of its own. */
+extern const struct subcommand cli_sim_program;
+bool sim_runs_program(int argc, char **argv);
+
 #endif

@@ -51,6 +51,8 @@ int main(int argc, char **argv)
         fputs("lockstep-lab: this program runs the laboratory for `lockstep`; see `lockstep help`\n", stderr);
         return CLI_USAGE;
     }
+    if (command == &cli_sim && sim_runs_program(argc - first, argv + first))
+        command = &cli_sim_program;
     if (helps)
         return help(command, argc - first, argv + first);
     if (!completes)

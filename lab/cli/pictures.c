@@ -139,13 +139,14 @@ static int write_file(const char *who, const struct pictures *pictures, const st
 static bool wants_items(const struct pictures *pictures)
 {
     return pictures->diagram_path != NULL || pictures->html_path != NULL || pictures->shiviz_path != NULL ||
+           pictures->is_filled_by_items ||
            (pictures->trace_path != NULL && words_end_with(pictures->trace_path, ".jsonl"));
 }
 
 static int begin_text(const char *who, struct pictures *pictures)
 {
     pictures->text = (struct trace_text){.heap = pictures->heap};
-    if (pictures->trace_path == NULL || words_end_with(pictures->trace_path, ".jsonl"))
+    if (pictures->trace_path == NULL || pictures->is_filled_by_items || words_end_with(pictures->trace_path, ".jsonl"))
         return CLI_OK;
     pictures->text.out = private_create(pictures->trace_path);
     return pictures->text.out != NULL ? CLI_OK : cannot_write(who, pictures->trace_path);

@@ -24,6 +24,7 @@ struct pictures {
     /* Of a site: each run of the diagram gets a page STEM-N.html, from 1, whose script is DIAGRAM_SCRIPT beside it. */
     const char *pages_stem;
     struct diagram_options diagram;
+    bool is_filled_by_items; /* the run adds to `trace` itself, and tells no tracer */
     struct heap *heap; /* NULL: nothing is wanted */
     struct trace trace;
     struct trace others[DIAGRAM_RUNS_MAX]; /* of a scenario: more runs, for the diagram alone */

@@ -360,4 +360,5 @@ const struct subcommand cli_sim = {
         "clients saw is linearizable, and that everybody made progress once the faults had ended. A violation is\n"
         "printed with the command that replays it. Under mpirun, the ranks share the seeds. Traces and pictures want\n"
         "one seed. PROTOCOL may be your own C or Lua file, such as `lockstep new protocol NAME` writes. Without a\n"
-        "seed, such a file gets many short runs on 3, 4 and 5 nodes, up to the first violation."};
+        "seed, such a file gets many short runs on 3, 4 and 5 nodes, up to the first violation. For a program in\n"
+        "any other language, see `lockstep help sim --bin`."};
