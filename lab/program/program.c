@@ -145,14 +145,15 @@ static void run_phases(struct run *run)
 
 static void judge_liveness(struct run *run)
 {
-    enum { ENOUGH = 3 };
+    enum { ENOUGH = 3, SILENT_S = 4 };
     FOR_OPERATIONS (each, run) {
         if (each->is_final && each->outcome != OUTCOME_OK)
             run_blame(run, each, "n%u did not answer its final read, although all faults had ended.", each->node + 1);
-        bool is_silent = each->reply == NULL && each->began_ns > run->processes[each->node].spoke_ns;
+        int64_t spoke_ns = run->processes[each->node].spoke_ns;
+        bool is_silent = each->reply == NULL && each->began_ns >= spoke_ns && run->now_ns - spoke_ns > SILENT_S * NS_PER_S;
         if (is_silent && run->fault_count == 0)
             run_blame(run, each, "n%u hangs: it has written no message since %.3f s.", each->node + 1,
-                      (double)run->processes[each->node].spoke_ns / NS_PER_S);
+                      (double)spoke_ns / NS_PER_S);
     }
     json_t *asked = json_object(), *succeeded = json_object();
     FOR_OPERATIONS (each, run)
