@@ -6,6 +6,7 @@
 #include "node/backup/node_backup.h"
 #include "node/node_balance.h"
 #include "node/node_cold.h"
+#include "node/node_prefixes.h"
 #include "node/node_repair.h"
 #include "node/node_service_log.h"
 #include "node/node_totals.h"
@@ -311,6 +312,51 @@ int64_t node_shard_leader_changed_ns(const struct node *node)
 bool node_goal_at(const struct node *node, uint64_t place, struct goal_entry *out)
 {
     (void)node, (void)place, (void)out;
+    return false;
+}
+
+/* It has no goals, so it knows of no prefixes and takes none. */
+void node_count_crossing(struct node *, const struct key_prefix *)
+{
+}
+
+bool node_next_prefix_note(const struct node *, uint64_t *, struct prefix_note *)
+{
+    return false;
+}
+
+bool node_next_wanted_prefix(const struct node *, uint64_t *, struct key_prefix *)
+{
+    return false;
+}
+
+bool node_prefix_is_operators(const struct node *, const struct key_prefix *)
+{
+    return true;
+}
+
+const char *prefix_note_describe(const struct prefix_note *, char[PREFIX_TEXT_SIZE])
+{
+    return "";
+}
+
+bool prefix_note_put(struct buffer *, const struct prefix_note *)
+{
+    return false;
+}
+
+bool prefix_note_delete(struct buffer *, const struct key_prefix *)
+{
+    return false;
+}
+
+bool node_spread_prefix(const struct node *, const struct key_prefix *, struct buffer *)
+{
+    return false;
+}
+
+bool node_gather_prefix(const struct node *, const struct key_prefix *, struct buffer *)
+{
     return false;
 }
 

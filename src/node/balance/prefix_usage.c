@@ -17,20 +17,6 @@ enum {
 
 /* ---- counting ---- */
 
-static bool add_key(void *common, struct span key)
-{
-    key_common_add(common, key);
-    return false;
-}
-
-/* Each shard executes its own part of these commands. */
-void command_add_joint_keys(const struct command *command, struct key_common *common)
-{
-    uint16_t op = command->op;
-    if (op != OP_MGET && op != OP_MSET && op != OP_EXISTS && op != OP_DEL && op != OP_UNLINK && op != OP_TOUCH)
-        (void)command_find_key(command, add_key, common, &(struct span){});
-}
-
 static void count_uses(struct node *node, const struct key_prefix *prefix, uint32_t uses)
 {
     struct prefix_usage *usage = &balance_of(node)->usage;
