@@ -14,7 +14,7 @@ from pathlib import Path
 SOURCE = Path(__file__).resolve().parent.parent
 PROGRAM = os.environ.get("LOCKSTEP_PROGRAM") or SOURCE / "build-dev/lockstep"
 NODE = SOURCE / "tests/support/workload_node.py"
-USUAL = ["--nodes", "2", "--time-limit", "1", "--rate", "100", "--recovery-time", "0.2", "--seed", "1"]
+USUAL = ["--nodes", "2", "--time-limit", "1", "--rate", "100", "--recovery-time", "200ms", "--seed", "1"]
 
 
 def command(workload, way, *options):
@@ -53,7 +53,7 @@ class Programs(unittest.TestCase):
 
     def test_right_programs_pass(self):
         workloads = "echo unique-ids broadcast g-set g-counter pn-counter lin-kv kafka txn-list-append txn-rw-register"
-        faults = ["--nemesis", "partition,pause", "--nemesis-interval", "0.2", "--nodes", "3"]
+        faults = ["--nemesis", "partition,pause", "--nemesis-interval", "200ms", "--nodes", "3"]
         self.expect(0, [
             *((command(each, "lin-kv"), r"\nok\n") for each in workloads.split()),
             (command("lin-kv", "lin-kv", *faults, "--latency", "2"), r"lost in [1-9]\d* faults\nok"),

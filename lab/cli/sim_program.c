@@ -1,5 +1,5 @@
-/* lockstep sim --bin: runs a program in any language as the nodes of a cluster (lab/program/program.h). The options have
- * the names that Maelstrom gives them, since students copy commands from its guides. */
+/* lockstep sim --bin: runs a program in any language as the nodes of a cluster (lab/program/program.h). The options
+ * have the names that Maelstrom gives them, since students copy commands from its guides. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -164,18 +164,6 @@ static const struct option options[] = {
 
 /* ---- running ---- */
 
-/* Without a window from the user, the diagram shows the operation that is to blame and what led to it. */
-static void aim_diagram(struct diagram_options *diagram, struct program_blame blame, int64_t latency_ns)
-{
-    int64_t margin_ns = 5 * latency_ns + 100 * NS_PER_MS;
-    if (!diagram->window && blame.to_ns != 0) {
-        diagram->window = true;
-        diagram->from_ns = later(blame.from_ns - margin_ns, 0);
-        diagram->to_ns = blame.to_ns + margin_ns;
-        diagram->rows = diagram->rows != 0 ? diagram->rows : DIAGRAM_ROWS_DEFAULT;
-    }
-}
-
 static int cannot_write(const char *path)
 {
     fprintf(stderr, "lockstep sim: cannot write %s: %s\n", path, strerror(errno));
@@ -186,7 +174,6 @@ static int run_once(const struct arguments *arguments)
 {
     static struct pictures pictures;
     struct program_options program = arguments->program;
-    struct program_blame blame;
     int length;
     const char *workload = option_word(PROGRAM_WORKLOADS, program.workload, &length);
     char title[256];
@@ -201,8 +188,7 @@ static int run_once(const struct arguments *arguments)
     program.trace = pictures_wanted(&pictures) ? &pictures.trace : NULL;
     printf("%s, for %g s\n", title, (double)program.time_ns / NS_PER_S);
     (void)fflush(stdout);
-    int status = (int)program_run(&program, &blame);
-    aim_diagram(&pictures.diagram, blame, program.latency_ns);
+    int status = (int)program_run(&program);
     int drawn = pictures_end("sim", &pictures);
     if (program.history != NULL && (ferror(program.history) | fclose(program.history)) != 0)
         drawn = cannot_write(arguments->history_path);
@@ -237,7 +223,8 @@ static int run(int argc, char **argv)
     program->client_count = (uint32_t)larger(arguments.clients * (arguments.counts_by_node ? program->node_count : 1),
                                              program->node_count);
     if (program->client_count > PROGRAM_CLIENTS_MAX)
-        subcommand_refuse(&cli_sim_program, "--concurrency makes more than the limit of %d clients", PROGRAM_CLIENTS_MAX);
+        subcommand_refuse(&cli_sim_program, "--concurrency makes more than the limit of %d clients",
+                          PROGRAM_CLIENTS_MAX);
     const char *outputs[] = {PICTURE_PATHS(arguments.pictures), arguments.history_path};
     subcommand_spare_files(&cli_sim_program, arguments.path, outputs, sizeof outputs / sizeof outputs[0]);
     argv[0] = (char *)(uintptr_t)arguments.path;

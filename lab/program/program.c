@@ -11,7 +11,7 @@
 #include "base/sort.h"
 #include "lab/program/program_run.h"
 
-enum { SETUP_S = 10, LOG_LINES = 12, TEXT_SIZE = 400 };
+enum { SETUP_S = 20, LOG_LINES = 12, TEXT_SIZE = 400 };
 
 static const struct workload *const workloads[] = {
     &echo_workload,           &ids_workload,      &broadcast_workload, &set_workload,    &counter_workload,
@@ -45,7 +45,7 @@ const char *json_text(const json_t *value)
 
 void run_mark(struct run *run, uint32_t node, enum world_mark mark, const char *format, ...)
 {
-    if (run->options->trace == NULL)
+    if (run->options->trace == NULL || (run->verdict != PROGRAM_OK && mark != WORLD_MARK_VIOLATION))
         return;
     FORMAT_TEXT(text, format);
     trace_add_mark(run->options->trace, run->now_ns, node == NOBODY ? 0 : node + 1, mark, text);
@@ -71,7 +71,7 @@ void run_blame(struct run *run, const struct operation *operation, const char *f
     run_fail(run, operation->node, "%s\n  at %.3f s, c%u asked n%u: %s\n  the reply was: %s", text,
              (double)operation->began_ns / NS_PER_S, operation->client + 1, operation->node + 1,
              json_text(operation->request), json_text(operation->reply));
-    run->blame = (struct program_blame){operation->began_ns, operation->ended_ns};
+    run->blamed_ns = operation->ended_ns;
     free(text);
 }
 
@@ -150,7 +150,8 @@ static void judge_liveness(struct run *run)
         if (each->is_final && each->outcome != OUTCOME_OK)
             run_blame(run, each, "n%u did not answer its final read, although all faults had ended.", each->node + 1);
         int64_t spoke_ns = run->processes[each->node].spoke_ns;
-        bool is_silent = each->reply == NULL && each->began_ns >= spoke_ns && run->now_ns - spoke_ns > SILENT_S * NS_PER_S;
+        bool is_silent = each->reply == NULL && each->began_ns >= spoke_ns &&
+                         run->now_ns - spoke_ns > SILENT_S * NS_PER_S;
         if (is_silent && run->fault_count == 0)
             run_blame(run, each, "n%u hangs: it has written no message since %.3f s.", each->node + 1,
                       (double)spoke_ns / NS_PER_S);
@@ -185,11 +186,12 @@ static void judge_availability(struct run *run)
     }
     uint32_t ok = counts[OUTCOME_OK], all = run->operation_count;
     sort_u64(latencies, ok);
+    uint64_t median_ns = ok > 0 ? latencies[ok / 2] : 0;
     printf("%u requests: %u succeeded, %u failed, %u have an unknown outcome\n", all, ok, counts[OUTCOME_FAILED],
            counts[OUTCOME_UNKNOWN]);
     if (ok > 0)
-        printf("latency of those that succeeded: median %.1f ms, longest %.1f ms\n",
-               (double)latencies[ok / 2] / NS_PER_MS, (double)latencies[ok - 1] / NS_PER_MS);
+        printf("latency of those that succeeded: median %.1f ms, longest %.1f ms\n", (double)median_ns / NS_PER_MS,
+               (double)latencies[ok - 1] / NS_PER_MS);
     printf("%llu messages between nodes, %.1f for each request; %llu with services; %llu were lost in %u faults\n",
            (unsigned long long)run->among_nodes, all > 0 ? (double)run->among_nodes / all : 0,
            (unsigned long long)run->with_services, (unsigned long long)run->dropped, run->fault_count);
@@ -216,6 +218,16 @@ static void show_log(const struct run *run, uint32_t node)
     putchar('\n');
 }
 
+/* A diagram ends at the violation, which is the trace's last item until now. */
+static void date_violation(struct trace *trace, int64_t at_ns)
+{
+    struct trace_item *place = &trace->items[trace->item_count - 1], violation = *place;
+    violation.at_ns = earlier(at_ns, violation.at_ns);
+    for (; place > trace->items && place[-1].at_ns > at_ns; place--)
+        place[0] = place[-1];
+    *place = violation;
+}
+
 static void report(struct run *run)
 {
     if (run->verdict == PROGRAM_OK) {
@@ -224,6 +236,8 @@ static void report(struct run *run)
     }
     if (run->verdict == PROGRAM_OK && run->workload->judge != NULL)
         run->workload->judge(run);
+    if (run->blamed_ns != 0 && run->options->trace != NULL && !run->options->trace->cut)
+        date_violation(run->options->trace, run->blamed_ns);
     if (run->options->history != NULL)
         history_write(run, run->operations, run->operation_count, NULL, run->options->history);
     if (run->verdict == PROGRAM_OK || run->verdict == PROGRAM_INTERRUPTED)
@@ -251,7 +265,7 @@ static void run_free(struct run *run)
     heap_destroy_system(run->heap);
 }
 
-enum program_verdict program_run(const struct program_options *options, struct program_blame *blame)
+enum program_verdict program_run(const struct program_options *options)
 {
     struct heap *heap = heap_create_system(address_space_share(HEAP_GIB(16), 30));
     struct run *run = heap != NULL ? heap_alloc_zero(heap, sizeof *run) : NULL;
@@ -273,7 +287,6 @@ enum program_verdict program_run(const struct program_options *options, struct p
     processes_end(run);
     report(run);
     enum program_verdict verdict = run->verdict;
-    *blame = run->blame;
     run_free(run);
     return verdict;
 }

@@ -14,7 +14,8 @@
 
 enum { PROGRAM_NODES_MAX = 100, PROGRAM_CLIENTS_MAX = 2000 };
 
-#define PROGRAM_WORKLOADS "echo|unique-ids|broadcast|g-set|g-counter|pn-counter|lin-kv|kafka|txn-list-append|txn-rw-register"
+#define PROGRAM_WORKLOADS                                                                                              \
+    "echo|unique-ids|broadcast|g-set|g-counter|pn-counter|lin-kv|kafka|txn-list-append|txn-rw-register"
 #define PROGRAM_TOPOLOGIES "grid|line|total|tree|tree2|tree3|tree4"
 enum program_topology { TOPOLOGY_GRID, TOPOLOGY_LINE, TOPOLOGY_TOTAL, TOPOLOGY_TREE, TOPOLOGY_TREE2 };
 #define PROGRAM_LATENCIES "constant|uniform|exponential"
@@ -42,12 +43,7 @@ struct program_options {
 /* The exit status. */
 enum program_verdict { PROGRAM_OK, PROGRAM_WRONG, PROGRAM_UNDECIDED, PROGRAM_INTERRUPTED = 128 + SIGINT };
 
-/* The time in which a wrong run went wrong; both are 0 if that is not known. */
-struct program_blame {
-    int64_t from_ns, to_ns;
-};
-
 /* Prints figures and the verdict. No process of the run is left when it returns. */
-enum program_verdict program_run(const struct program_options *options, struct program_blame *blame);
+enum program_verdict program_run(const struct program_options *options);
 
 #endif

@@ -34,8 +34,9 @@ void clients_greet(struct run *run, uint32_t node)
         json_array_append_new(names, json_string(place_name(run, each, name)));
     run->processes[node].stage = AWAITS_INIT;
     run->processes[node].is_greeted = false;
-    ask_for_setup(run, node,
-                  json_pack("{s:s,s:s,s:o}", "type", "init", "node_id", place_name(run, node, name), "node_ids", names));
+    ask_for_setup(
+        run, node,
+        json_pack("{s:s,s:s,s:o}", "type", "init", "node_id", place_name(run, node, name), "node_ids", names));
 }
 
 static void hear_of_setup(struct run *run, uint32_t node, const json_t *body)
@@ -48,8 +49,8 @@ static void hear_of_setup(struct run *run, uint32_t node, const json_t *body)
     if (process->stage == AWAITS_SETUP && json_has_type(body, "init_ok"))
         return;
     if (!json_has_type(body, type) || json_integer_at(body, "in_reply_to") != id) {
-        run_fail(run, node, "n%u must answer with the type `%s` and `in_reply_to` %lld, but has sent %s", node + 1, type,
-                 id, json_text(body));
+        run_fail(run, node, "n%u must answer with the type `%s` and `in_reply_to` %lld, but has sent %s", node + 1,
+                 type, id, json_text(body));
         return;
     }
     process->stage = process->stage == AWAITS_INIT && run->workload->set_up != NULL ? AWAITS_SETUP : IS_READY;
@@ -198,10 +199,9 @@ void clients_hear(struct run *run, uint32_t number, uint32_t node, json_t *body)
 static void write_event(const struct run *run, const struct operation *operation, bool at_end, FILE *out)
 {
     static const char *const types[] = {"info", "ok", "fail", "info"};
-    json_t *event = json_pack("{s:i,s:s,s:I,s:i}", "process", operation->process, "type",
-                              at_end ? types[operation->outcome] : "invoke", "time",
-                              (json_int_t)(at_end ? operation->ended_ns : operation->began_ns), "node",
-                              operation->node + 1);
+    json_t *event = json_pack(
+        "{s:i,s:s,s:I,s:i}", "process", operation->process, "type", at_end ? types[operation->outcome] : "invoke",
+        "time", (json_int_t)(at_end ? operation->ended_ns : operation->began_ns), "node", operation->node + 1);
     if (run->workload->describe != NULL) {
         run->workload->describe(operation, at_end && operation->outcome == OUTCOME_OK, event);
     } else {

@@ -69,7 +69,7 @@ static void trace_step(struct run *run, uint32_t place, const struct parcel *rec
     (void)trace_add_item(trace, &item);
 }
 
-/* As words name=value. */
+/* As words name=value, without quotes. */
 static void fields_of(json_t *body, char text[TRACE_TEXT_MAX])
 {
     const char *name;
@@ -83,8 +83,11 @@ static void fields_of(json_t *body, char text[TRACE_TEXT_MAX])
         size_t begin = size + (size > 0);
         size += (size_t)snprintf(text + size, TRACE_TEXT_MAX - size, "%s%.40s=%.100s", size > 0 ? " " : "", name,
                                  json_is_string(value) ? json_string_value(value) : json_text(value));
-        for (char *blank = text + begin; (blank = strchr(blank, ' ')) != NULL;)
-            *blank = '_';
+        size_t kept = begin;
+        for (size_t at = begin; at < size; at++)
+            if (text[at] != '"')
+                text[kept++] = (char)(text[at] == ' ' ? '_' : text[at]);
+        text[size = kept] = '\0';
     }
 }
 
@@ -156,7 +159,8 @@ static int64_t draw_latency_ns(struct run *run)
 /* It takes over the message. */
 static void post(struct run *run, uint32_t from, uint32_t to, json_t *message, struct span line)
 {
-    struct parcel parcel = {run->now_ns, ++run->serial, from, to, message, .size = line.size, .line = malloc(line.size)};
+    struct parcel parcel = {
+        run->now_ns, ++run->serial, from, to, message, .size = line.size, .line = malloc(line.size)};
     invariant(parcel.line != NULL, "PROGRAM there is memory for a message");
     memcpy(parcel.line, line.data, line.size);
     if (!is_client(run, from) && !is_client(run, to)) {
@@ -177,8 +181,8 @@ static void post(struct run *run, uint32_t from, uint32_t to, json_t *message, s
 void parcels_send(struct run *run, uint32_t from, uint32_t to, json_t *body)
 {
     char source[NAME_SIZE], target[NAME_SIZE];
-    json_t *message = json_pack("{s:I,s:s,s:s,s:o}", "id", (json_int_t)run->serial, "src", place_name(run, from, source),
-                                "dest", place_name(run, to, target), "body", body);
+    json_t *message = json_pack("{s:I,s:s,s:s,s:o}", "id", (json_int_t)run->serial, "src",
+                                place_name(run, from, source), "dest", place_name(run, to, target), "body", body);
     char *line = json_dumps(message, JSON_COMPACT);
     invariant(line != NULL, "PROGRAM there is memory for a message");
     post(run, from, to, message, span_string(line));
@@ -266,8 +270,8 @@ static void deliver(struct run *run, const struct parcel *parcel)
     uint32_t from = parcel->from, to = parcel->to;
     if (from == place_of_client(run, 0))
         run->processes[to].is_greeted = true;
-    if (is_node(run, to) &&
-        (run->processes[to].pid == 0 || !run->processes[to].is_greeted || (is_node(run, from) && run->is_cut[from][to]))) {
+    if (is_node(run, to) && (run->processes[to].pid == 0 || !run->processes[to].is_greeted ||
+                             (is_node(run, from) && run->is_cut[from][to]))) {
         run->dropped++;
         return;
     }
@@ -290,10 +294,25 @@ static void parcel_free(struct parcel parcel)
     free(parcel.line);
 }
 
+/* A program with threads may handle its second message before it has finished `init`. One that has sent something
+ * knows its name, and may be asking other nodes. */
+static bool comes_too_early(const struct run *run, const struct parcel *parcel)
+{
+    if (!is_node(run, parcel->from) || !is_node(run, parcel->to))
+        return false;
+    const struct process *process = &run->processes[parcel->to];
+    return process->pid != 0 && process->stage == AWAITS_INIT && process->spoke_ns <= process->asked_ns;
+}
+
 int64_t parcels_turn(struct run *run)
 {
     while (run->parcel_count > 0 && run->parcels[0].due_ns <= run->now_ns && run->verdict == PROGRAM_OK) {
         struct parcel parcel = take_first(run);
+        if (comes_too_early(run, &parcel)) {
+            parcel.due_ns = run->now_ns + NS_PER_MS;
+            add_parcel(run, parcel);
+            continue;
+        }
         deliver(run, &parcel);
         parcel_free(parcel);
     }

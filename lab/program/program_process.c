@@ -235,15 +235,17 @@ static void read_output(struct run *run, uint32_t node)
         return;
     size_t begin = 0, searched = line->size;
     line->size += (size_t)count;
-    for (uint8_t *end; run->verdict == PROGRAM_OK && (end = memchr(line->data + searched, '\n', line->size - searched));) {
+    for (uint8_t *end;
+         run->verdict == PROGRAM_OK && (end = memchr(line->data + searched, '\n', line->size - searched));) {
         parcels_take(run, node, span_of(line->data + begin, (size_t)(end - line->data) - begin));
         searched = begin = (size_t)(end - line->data) + 1;
     }
     if (begin > 0)
         buffer_consume(line, begin);
     if (line->size > (size_t)LINE_MIB_MAX << 20)
-        run_fail(run, node, "n%u has written more than %d MiB without ending the line, which is the limit of a message.",
-                 node + 1, LINE_MIB_MAX);
+        run_fail(run, node,
+                 "n%u has written more than %d MiB without ending the line, which is the limit of a message.", node + 1,
+                 LINE_MIB_MAX);
 }
 
 void processes_poll(struct run *run, int64_t until_ns)
@@ -261,7 +263,8 @@ void processes_poll(struct run *run, int64_t until_ns)
     read_clock(run);
     int64_t wait_ns = later(until_ns - run->now_ns, 0);
     (void)fflush(stdout);
-    (void)ppoll(polled[0], (LOG + 1) * run->node_count, &(struct timespec){wait_ns / NS_PER_S, wait_ns % NS_PER_S}, NULL);
+    (void)ppoll(polled[0], (LOG + 1) * run->node_count, &(struct timespec){wait_ns / NS_PER_S, wait_ns % NS_PER_S},
+                NULL);
     read_clock(run);
     for (uint32_t node = 0; node < run->node_count; node++) {
         if (polled[node][LOG].revents != 0)

@@ -29,7 +29,7 @@ struct process {
     pid_t pid; /* 0: it is down */
     int input, output, log;
     struct buffer unwritten, line, last_log;
-    size_t written; /* of `unwritten` */
+    size_t written;             /* of `unwritten` */
     bool is_greeted;            /* nothing reaches it before `init` */
     bool is_paused, is_in_line; /* the second: its log has been shown up to the middle of one */
     enum { AWAITS_INIT, AWAITS_SETUP, IS_READY } stage;
@@ -60,7 +60,7 @@ struct parcel {
     int64_t due_ns;
     uint64_t serial;
     uint32_t from, to;
-    json_t *message; /* NULL: only a node or a trace will read it */
+    json_t *message;       /* NULL: only a node or a trace will read it */
     uint32_t name, fields; /* strings of the trace */
     size_t size;
     char *line;
@@ -92,20 +92,22 @@ struct run {
     json_t *memory;     /* the workload's; an object */
 
     json_t *stores[SERVICE_KINDS];
-    json_t *views;     /* of seq-kv: for each of its clients, the last version that it has seen */
+    json_t *views; /* of seq-kv: for each of its clients, the last version that it has seen */
     json_int_t version, stamp;
 
     enum program_verdict verdict;
     char *why;
     uint32_t blamed_node; /* whose log is shown, or NOBODY */
-    struct program_blame blame;
+    int64_t blamed_ns;    /* when it went wrong, if that was before it was noticed; else 0 */
 };
 
 /* program.c. The first reason counts, and ends the run. */
 [[gnu::format(printf, 3, 4)]] void run_fail(struct run *run, uint32_t node, const char *format, ...);
 /* The same for an operation, which is named before the text. */
-[[gnu::format(printf, 3, 4)]] void run_blame(struct run *run, const struct operation *operation, const char *format, ...);
-[[gnu::format(printf, 4, 5)]] void run_mark(struct run *run, uint32_t node, enum world_mark mark, const char *format, ...);
+[[gnu::format(printf, 3, 4)]] void run_blame(struct run *run, const struct operation *operation, const char *format,
+                                             ...);
+[[gnu::format(printf, 4, 5)]] void run_mark(struct run *run, uint32_t node, enum world_mark mark, const char *format,
+                                            ...);
 /* Compact JSON, cut to some lines. It is valid until the fourth call after this one. */
 const char *json_text(const json_t *value);
 
@@ -203,8 +205,8 @@ static inline json_int_t run_count_up(struct run *run, const char *name)
     return number;
 }
 
-#define FOR_OPERATIONS(each, run)                                                                                 \
-    for (const struct operation *each = (run)->operations;                                                        \
+#define FOR_OPERATIONS(each, run)                                                                                      \
+    for (const struct operation *each = (run)->operations;                                                             \
          each != NULL && each < (run)->operations + (run)->operation_count; each++)
 
 #endif

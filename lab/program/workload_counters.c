@@ -20,7 +20,8 @@ static json_t *ask(struct run *run, uint32_t)
 
 static const char *hear(struct run *, const struct operation *operation)
 {
-    bool lacks = json_has_type(operation->request, "read") && !json_is_integer(json_object_get(operation->reply, "value"));
+    bool lacks = json_has_type(operation->request, "read") &&
+                 !json_is_integer(json_object_get(operation->reply, "value"));
     return lacks ? "an integer `value`" : NULL;
 }
 

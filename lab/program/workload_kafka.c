@@ -60,7 +60,8 @@ static bool is_offset(const json_t *offset)
 
 static const char *hear_poll(struct run *run, const struct operation *operation)
 {
-    static const char shape[] = "an object `msgs` with pairs [offset, message] for some of the keys that were asked for";
+    static const char shape[] =
+        "an object `msgs` with pairs [offset, message] for some of the keys that were asked for";
     json_t *logs = json_object_get(operation->reply, "msgs"), *pairs, *pair;
     const char *key;
     size_t place;
@@ -74,11 +75,13 @@ static const char *hear_poll(struct run *run, const struct operation *operation)
                 return shape;
             json_int_t offset = json_integer_value(json_array_get(pair, 0));
             if (offset < next)
-                run_blame(run, operation, "A poll of key %s is nonmonotonic: it has offset %lld where %lld or more is due.",
-                          key, offset, next);
+                run_blame(run, operation,
+                          "A poll of key %s is nonmonotonic: it has offset %lld where %lld or more is due.", key,
+                          offset, next);
             next = offset + 1;
         }
-        json_object_set_new(part_of(run->clients[operation->client].memory, "next", json_object), key, json_integer(next));
+        json_object_set_new(part_of(run->clients[operation->client].memory, "next", json_object), key,
+                            json_integer(next));
     }
     return json_is_object(logs) ? NULL : shape;
 }
@@ -113,7 +116,8 @@ static const char *hear_committed(struct run *run, const struct operation *opera
                 highest = later(highest, json_integer_value(commit));
         }
         if (highest + 1 < json_integer_value(offset))
-            run_blame(run, operation, "No client has committed key %s that far, so a consumer would miss messages.", key);
+            run_blame(run, operation, "No client has committed key %s that far, so a consumer would miss messages.",
+                      key);
         json_object_set(part_of(run->clients[operation->client].memory, "next", json_object), key, offset);
     }
     return json_is_object(offsets) ? NULL : "an object `offsets`";
@@ -146,11 +150,14 @@ static size_t place_of(const json_t *entries, json_int_t offset)
     return place;
 }
 
-static void learn(struct logs *logs, const struct operation *operation, const char *key, json_int_t offset, json_t *message)
+static void learn(struct logs *logs, const struct operation *operation, const char *key, json_int_t offset,
+                  json_t *message)
 {
     struct run *run = logs->run;
     json_int_t number = json_is_integer(message) ? json_integer_value(message) : -1;
-    const struct operation *send = number >= 0 && number < json_integer_at(run->memory, "messages") ? logs->sends[number] : NULL;
+    const struct operation *send = number >= 0 && number < json_integer_at(run->memory, "messages")
+                                       ? logs->sends[number]
+                                       : NULL;
     if (send == NULL || send->outcome == OUTCOME_FAILED ||
         strcmp(json_string_value(json_object_get(send->request, "key")), key) != 0) {
         run_blame(run, operation, "Key %s has the message %s, which nobody has sent to it, or only in vain.", key,
@@ -158,10 +165,11 @@ static void learn(struct logs *logs, const struct operation *operation, const ch
         return;
     }
     if (logs->offsets[number] >= 0 && logs->offsets[number] != offset)
-        run_blame(run, operation, "The message %lld is a duplicate: it has the offsets %lld and %lld in key %s.", number,
-                  logs->offsets[number], offset, key);
+        run_blame(run, operation, "The message %lld is a duplicate: it has the offsets %lld and %lld in key %s.",
+                  number, logs->offsets[number], offset, key);
     logs->offsets[number] = offset;
-    json_t *entries = part_of(logs->entries, key, json_array), *there = json_array_get(entries, place_of(entries, offset));
+    json_t *entries = part_of(logs->entries, key, json_array),
+           *there = json_array_get(entries, place_of(entries, offset));
     if (there == NULL || json_integer_value(json_array_get(there, 0)) != offset)
         json_array_insert_new(entries, place_of(entries, offset), json_pack("[I,O]", offset, message));
     else if (!json_equal(json_array_get(there, 1), message))

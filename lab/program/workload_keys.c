@@ -70,20 +70,23 @@ static void describe_register(const struct operation *operation, bool has_result
     json_object_set(event, "key", json_object_get(request, "key"));
     json_object_set_new(event, "value",
                         !json_has_type(request, "cas") ? json_incref(value != NULL && !is_refused ? value : json_null())
-                        : is_refused ? json_false()
-                                     : json_pack("[O,O]", json_object_get(request, "from"), json_object_get(request, "to")));
+                        : is_refused
+                            ? json_false()
+                            : json_pack("[O,O]", json_object_get(request, "from"), json_object_get(request, "to")));
 }
 
-static void print_operation(FILE *out, const struct operation *operation)
+static void print_operation(struct run *run, FILE *out, const struct operation *operation)
 {
     json_t *asked = json_object(), *answered = json_object();
     bool has_result = operation->outcome == OUTCOME_OK;
+    run->blamed_ns = later(run->blamed_ns, has_result ? operation->ended_ns : 0);
     describe_register(operation, false, asked);
     describe_register(operation, has_result, answered);
     bool reads = json_has_type(operation->request, "read");
     fprintf(out, "\n  %7.3f to %7.3f s  c%u at n%u: %s%s%s, %s", (double)operation->began_ns / NS_PER_S,
             (double)operation->ended_ns / NS_PER_S, operation->client + 1, operation->node + 1,
-            json_type_name(operation->request), reads ? "" : " ", reads ? "" : json_text(json_object_get(asked, "value")),
+            json_type_name(operation->request), reads ? "" : " ",
+            reads ? "" : json_text(json_object_get(asked, "value")),
             !has_result                                         ? "outcome unknown"
             : reads                                             ? json_text(json_object_get(answered, "value"))
             : json_is_false(json_object_get(answered, "value")) ? "found another value"
@@ -114,11 +117,10 @@ static void blame_key(struct run *run, const struct operation *first, uint32_t c
     invariant(out != NULL, "PROGRAM there is memory for a message");
     for (const struct operation *each = first; each < first + count; each++)
         if (each->outcome != OUTCOME_FAILED && json_equal(json_object_get(each->request, "key"), key))
-            print_operation(out, each);
+            print_operation(run, out, each);
     (void)fclose(out);
     run_fail(run, NOBODY, "The key %s is not linearizable: no order of these operations explains their results.%s",
              json_text(key), table);
-    run->blame = (struct program_blame){first[count - 1].began_ns, first[count - 1].ended_ns};
     free(table);
 }
 
@@ -146,11 +148,11 @@ static void judge_registers(struct run *run)
 }
 
 const struct workload lin_kv_workload = {.ask = ask_register,
-                                           .hear = hear_register,
-                                           .is_result = is_finding,
-                                           .describe = describe_register,
-                                           .judge = judge_registers,
-                                           .timeout_ns = NS_PER_S};
+                                         .hear = hear_register,
+                                         .is_result = is_finding,
+                                         .describe = describe_register,
+                                         .judge = judge_registers,
+                                         .timeout_ns = NS_PER_S};
 
 /* ---- transactions ---- */
 
@@ -228,8 +230,7 @@ static void blame_transactions(struct run *run, const char *level, const char *w
                 each->outcome == OUTCOME_OK       ? ""
                 : each->outcome == OUTCOME_FAILED ? ", failed"
                                                   : ", outcome unknown");
-        if (each->began_ns > run->blame.from_ns)
-            run->blame = (struct program_blame){each->began_ns, each->ended_ns};
+        run->blamed_ns = later(run->blamed_ns, each->ended_ns);
     }
     (void)fclose(out);
     run_fail(run, NOBODY, "The transactions are not %s. %s%s", level, why, table);
@@ -243,8 +244,8 @@ static void judge_transactions(struct run *run)
         int size = (int)strcspn(rest, ",");
         snprintf(level, sizeof level, "%.*s", size, rest);
         rest += size + (rest[size] == ',');
-        if (!check(run, run->operations, run->operation_count, NULL, appends(run) ? "list-append" : "rw-register", level,
-                   why) &&
+        if (!check(run, run->operations, run->operation_count, NULL, appends(run) ? "list-append" : "rw-register",
+                   level, why) &&
             run->verdict == PROGRAM_OK)
             blame_transactions(run, level, why);
     }

@@ -56,8 +56,8 @@ static json_t *ask(struct run *run, uint32_t)
 {
     if (run_draw(run, 2) == 0)
         return ask_read(run);
-    return json_pack("{s:s,s:I}", "type", broadcasts(run) ? "broadcast" : "add", broadcasts(run) ? "message" : "element",
-                     run_count_up(run, "elements"));
+    return json_pack("{s:s,s:I}", "type", broadcasts(run) ? "broadcast" : "add",
+                     broadcasts(run) ? "message" : "element", run_count_up(run, "elements"));
 }
 
 /* NULL unless it is a read that has succeeded. */
@@ -124,21 +124,24 @@ static void judge(struct run *run)
     for (size_t place = count; place-- > 0;) {
         const struct element *element = &elements[place];
         if (element->seen != NULL && element->added->outcome == OUTCOME_FAILED)
-            run_blame(run, element->added, "A read has returned %zu, although its request had definitely failed.", place);
+            run_blame(run, element->added, "A read has returned %zu, although its request had definitely failed.",
+                      place);
         if (element->known_ns != INT64_MAX && element->lacking != NULL)
             lost++, first_lost = place;
         else if (element->known_ns != INT64_MAX)
             latencies[known++] = (uint64_t)later(element->missed_ns - element->known_ns, 0);
     }
     sort_u64(latencies, known);
+    uint64_t median_ns = known > 0 ? latencies[known / 2] : 0;
     if (known > 0)
         printf("time until an element was in every read: median %.0f ms, longest %.0f ms\n",
-               (double)latencies[known / 2] / NS_PER_MS, (double)latencies[known - 1] / NS_PER_MS);
+               (double)median_ns / NS_PER_MS, (double)latencies[known - 1] / NS_PER_MS);
     if (lost == 0)
         return;
     const struct element *first = &elements[first_lost];
     run_blame(run, first->added, "%zu of %zu elements were lost. The first is %zu, which the final read of n%u lacks.",
               lost, lost + known, first_lost, first->lacking->node + 1);
+    run->blamed_ns += 3 * run->options->latency_ns + 50 * NS_PER_MS; /* so that a diagram shows where it went */
 }
 
 const struct workload broadcast_workload = {

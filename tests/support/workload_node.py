@@ -2,8 +2,8 @@
 
 usage: workload_node.py WORKLOAD WAY
 
-A way that names a service keeps the whole state under one key there, which is right for lin-kv only. `local` keeps it in
-each node, and `once` also passes each request on to the other nodes. The other ways are the slips in `misbehave`.
+A way that names a service keeps the whole state under one key there, which is right for lin-kv only. `local` keeps it
+in each node, and `once` also passes each request on to the other nodes. The other ways are the slips in `misbehave`.
 """
 
 import json

@@ -162,7 +162,7 @@ static bool write_gap(struct patches *patches, const struct items *row, struct s
     struct items_cursor old = items_from(&patches->old, patches->old_rank), new = items_from(row, patches->new_rank);
     uint64_t work = 0, inserted = 0;
     bool good = true;
-    while (good && new.rank < end.other && frames->size + inserted < size &&work / STEP_BYTES < *left) {
+    while (good && new.rank < end.other && size > frames->size + inserted &&*left > work / STEP_BYTES) {
         struct items_cursor old_next = old, new_next = new;
         struct item was = {}, is = {};
         (void)items_next(&new_next, &is);
