@@ -84,7 +84,7 @@ void hurry_attempted(const struct front_call *call, const struct front_attempt *
                         : unanswered == 0 || !connection_slot(connection, connection->tail - 2)->hurried)
         return;
     if (unanswered == 1) {
-        client->served = (uint32_t)smaller((uint64_t)client->served + client->run, RUN_BYTES_MAX);
+        client->served = (uint16_t)smaller((uint64_t)client->served + client->run, UINT16_MAX);
         client->run = 0;
     }
     client->run++;

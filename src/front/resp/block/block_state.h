@@ -14,8 +14,8 @@ struct block_client {
     struct span_wait *span_wait; /* tx/span_wait.h */
     int64_t held_ns;             /* since when it waits */
     /* block_hurry.c */
-    uint32_t served; /* commands that did not have to wait, since the last that did and before the present run */
-    uint32_t run;    /* commands of that run, answered ones too */
+    uint16_t served; /* commands that did not have to wait, since the last that did and before the present run */
+    uint16_t run;    /* commands of that run, answered ones too */
     bool pipelines;  /* its next command has come behind one that may wait */
 };
 

@@ -206,7 +206,7 @@ enum front_outcome front_watch(struct front_call *call)
     node_request_commit(front->node, group, !by_log, connection_cookie(connection, sequence));
     front_submitted(connection, group, by_log);
     multi_client_of(connection)->watches = true;
-    multi_client_of(connection)->watch_slot = sequence;
+    multi_client_of(connection)->watch_slot = (uint16_t)sequence;
     connection_attend(connection, FRONT_PART_multi);
     return FRONT_DONE;
 }

@@ -9,7 +9,8 @@ static bool reads_behind_watch(const struct front_call *call)
 {
     const struct connection *connection = call->connection;
     if (call->spec->kind != COMMAND_READ || !stretch_suits(call->spec) ||
-        connection->consistency > CONSISTENCY_LINEARIZABLE)
+        connection->consistency > CONSISTENCY_LINEARIZABLE ||
+        (uint16_t)(connection->tail - multi_client_of(connection)->watch_slot) >= WATCH_FOLLOWERS_MAX)
         return false;
     struct key_owner owner = front_owner(node_directory(call->front->node), call->spec, &call->words);
     return owner.other == owner.group &&

@@ -4,10 +4,12 @@
 
 #include "front/resp/core/front_internal.h"
 
+enum { WATCH_FOLLOWERS_MAX = 1024 };
+
 struct multi_client {
     uint8_t exec_room; /* that its last transaction was deferred for; 0: none */
     bool watches;      /* no UNWATCH has followed the WATCH in `watch_slot` */
-    uint32_t watch_slot;
+    uint16_t watch_slot; /* the low bits of its number; fewer than WATCH_FOLLOWERS_MAX requests follow it */
 };
 
 static inline struct multi_client *multi_client_of(const struct connection *connection)
@@ -19,9 +21,10 @@ static inline struct multi_client *multi_client_of(const struct connection *conn
 static inline const struct slot *multi_awaited_watch(const struct connection *connection)
 {
     const struct multi_client *client = multi_client_of(connection);
-    if (!client->watches || client->watch_slot - connection->head >= connection_unanswered(connection))
+    uint32_t behind = (uint16_t)(connection->tail - 1 - client->watch_slot);
+    if (!client->watches || behind >= connection_unanswered(connection))
         return NULL;
-    const struct slot *slot = &connection->slots[client->watch_slot & (connection->slot_capacity - 1)];
+    const struct slot *slot = &connection->slots[(connection->tail - 1 - behind) & (connection->slot_capacity - 1)];
     return slot->meaning == MEANING_WATCH && !slot->answered ? slot : NULL;
 }
 
