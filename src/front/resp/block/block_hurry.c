@@ -67,7 +67,8 @@ enum front_outcome hurry_or_block(struct front_call *call)
     }
     if (has_run(connection))
         return front_stall(connection, &for_answers);
-    client->served += client->served == 0;
+    if (client->served == 0)
+        client->served = 1;
     return front_block(call, call->group);
 }
 
