@@ -11,7 +11,7 @@
  * REQUEST carries the time of a Lamport clock. Messages can be slow and overtake each other, but none is lost or
  * duplicated, and no node crashes. There may be only one node.
  *
- * Fill in the TODOs, and keep the names of messages and notes. Then try
+ * Fill in the TODOs. You are judged by your answers and messages, so keep their names and meanings. Then try
  *
  *     lockstep run mutual-exclusion.lua --diagram lock.svg
  *     lockstep sim mutual-exclusion.c

@@ -12,7 +12,7 @@
  * accepted a value. Phase 2 is ACCEPT and ACCEPTED. You may use REJECT and DECIDED to save time. Try again at least
  * twice a second.
  *
- * Fill in the TODOs, and keep the names of messages and printed words. Then try
+ * Fill in the TODOs. You are judged by your answers and messages, so keep their names and meanings. Then try
  *
  *     lockstep run paxos.lua --diagram paxos.svg
  *     lockstep sim paxos.c

@@ -2,6 +2,88 @@
 -- The first line with NO says what is wrong.
 scenario "exercise: single-decree Paxos"
 
+-- This judges each run below, and each of `lockstep sim`, by its requests, answers and messages.
+-- What a node tells itself is not on the network, so a proposer counts as an acceptor that agrees.
+local function judge(run)
+    local on, n, proposed, answered = {}, run.nodes, {}, nil
+    local offered, promises = {}, {} -- by node and ballot: the values of ACCEPTs, and the senders of PROMISEs
+    local reported, accepted = {}, {} -- by node and ballot: the `accepted` of its PROMISE; it has sent ACCEPTED
+    local support, chosen = {}, {} -- by ballot and value, the nodes that have accepted it; by value
+    for node = 1, n do offered[node], promises[node], reported[node], accepted[node] = {}, {}, {}, {} end
+
+    local function add(sets, key, member)
+        sets[key] = sets[key] or {}
+        sets[key][member] = true
+    end
+
+    local function is_majority(nodes, besides)
+        local count = besides or 0
+        for _ in pairs(nodes or {}) do count = count + 1 end
+        return 2 * count > n
+    end
+
+    local function accepts(node, ballot)
+        for value in pairs(offered[node][ballot] or {}) do
+            add(support, ballot .. " " .. value, node)
+            chosen[value] = chosen[value] or is_majority(support[ballot .. " " .. value])
+        end
+    end
+
+    -- A PROMISE says that its sender accepts no ballot between the one that it reports and the one that it promises.
+    local function keeps(node, promised, ballot)
+        run.require(ballot >= promised or ballot <= reported[node][promised],
+                    "PROMISE node %d accepts ballot %d, but has promised %d and reported %d as its last",
+                    node, ballot, promised, reported[node][promised])
+    end
+
+    function on.asked(node, request, value)
+        proposed[value] = true
+    end
+
+    function on.received(from, to, message)
+        if message.type == "ACCEPT" then add(offered[to], message.ballot, message.value) end
+        if message.type == "PROMISE" then add(promises[to], message.ballot, from) end
+    end
+
+    function on.sent(from, to, message)
+        local ballot = message.ballot
+        if message.type == "PROMISE" then
+            reported[from][ballot] = math.min(reported[from][ballot] or message.accepted, message.accepted)
+            for other in pairs(accepted[from]) do keeps(from, ballot, other) end
+            accepts(from, message.accepted)
+        elseif message.type == "ACCEPT" then
+            run.require(proposed[message.value], "VALIDITY node %d offers %d, which nobody has proposed",
+                        from, message.value)
+            run.require(is_majority(promises[from][ballot], 1),
+                        "QUORUM node %d sends ACCEPT for ballot %d, which no majority has promised it", from, ballot)
+            add(offered[from], ballot, message.value)
+            accepts(from, ballot)
+        elseif message.type == "ACCEPTED" then
+            accepted[from][ballot] = true
+            for promised in pairs(reported[from]) do keeps(from, promised, ballot) end
+            accepts(from, ballot)
+        end
+    end
+
+    function on.answered(node, request, value, answer)
+        answered = answered or answer
+        run.require(answer == answered, "AGREEMENT clients have got both %s and %s", answered, answer)
+        run.require(proposed[answer], "VALIDITY node %d answers %s, which nobody has proposed", node, answer)
+        run.require(chosen[answer] or n == 1, "QUORUM node %d answers %s, which no majority has accepted in one ballot",
+                    node, answer)
+    end
+
+    return on
+end
+
+exercise {
+    messages = { "PREPARE ballot", "PROMISE ballot accepted value", "ACCEPT ballot value", "ACCEPTED ballot value",
+                 "REJECT ballot", "DECIDED value" },
+    requests = { "PROPOSE value" },
+    faults = "crash,loss,duplicate,reorder,partition,omission,timing",
+    judge = judge,
+}
+
 -- Nobody is simply told the outcome, so that each node has to find it by the rules.
 local function begin(title, nodes)
     group { protocol = "./paxos", nodes = nodes or 3, title = title }
@@ -10,13 +92,30 @@ local function begin(title, nodes)
     lose "any sends DECIDED"
 end
 
+local wishes, requests = {}, {} -- by node
+
+local function propose(node, value)
+    wishes[node], requests[node] = value, ask(node, "PROPOSE " .. value)
+end
+
+-- A client gives up after two seconds, so this asks up to five times.
+local function learned(node)
+    for _ = 1, 4 do
+        if type(requests[node]:answer()) == "number" then break end
+        propose(node, wishes[node])
+    end
+    local answer = requests[node]:answer()
+    expect(type(answer) == "number", "node " .. node .. " answers PROPOSE " .. wishes[node])
+    return answer
+end
+
 local function learns(node, value)
-    wait(node .. " has learned>0")
-    expect(node .. " has learned=" .. value)
+    learned(node)
+    requests[node]:answers(tostring(value))
 end
 
 local function proposes(node, value, outcome)
-    ask(node, "PROPOSE " .. value)
+    propose(node, value)
     learns(node, outcome)
 end
 
@@ -27,9 +126,8 @@ proposes(3, 2, 4)
 begin("a majority is needed, and is enough", 4)
 crash(3)
 crash(4)
-ask(1, "PROPOSE 3")
+propose(1, 3)
 wait "3s"
-expect "1 has learned=0"
 restart(4)
 learns(1, 3)
 
@@ -45,7 +143,7 @@ proposes(3, 3, 1)
 for _, case in ipairs { { stale = 5, chosen = 2, asked = 1 }, { stale = 1, chosen = 2, asked = 3 } } do
     begin("node " .. case.asked .. " hears of two accepted values")
     lose "1 sends ACCEPT"
-    ask(1, "PROPOSE " .. case.stale)
+    propose(1, case.stale)
     wait "1 sends ACCEPT"
     wait "5ms"
     crash(1)
@@ -62,7 +160,7 @@ begin "an ACCEPT arrives after a higher ballot has won"
 cut_link(3, 1)
 cut_link(1, 3)
 local late = delay("1 sends ACCEPT", "5s")
-ask(1, "PROPOSE 1")
+propose(1, 1)
 wait "1 sends ACCEPT to 2"
 wait "1ms"
 pause(1)
@@ -78,10 +176,10 @@ lose "3 sends PREPARE to 1"
 lose "3 sends ACCEPT"
 local too_soon = lose "1 sends ACCEPT"
 delay("3 sends PROMISE to 1", "20ms")
-ask(1, "PROPOSE 1")
+propose(1, 1)
 wait "3 sends PROMISE to 1"
 lose "1 sends PREPARE"
-ask(3, "PROPOSE 3")
+propose(3, 3)
 wait "3 sends ACCEPT"
 crash(2, "1ms")
 too_soon:stop()
@@ -92,13 +190,13 @@ begin("an ACCEPT arrives when its receiver has accepted a higher ballot, whose P
 for _, node in ipairs { 3, 5 } do lose("1 sends PREPARE to " .. node) end
 for node = 3, 5 do lose("1 sends ACCEPT to " .. node) end
 delay("1 sends ACCEPT to 2", "6s")
-ask(1, "PROPOSE 1")
+propose(1, 1)
 wait "1 sends ACCEPT to 2"
 wait "1ms"
 pause(1)
 lose "3 sends PREPARE to 2"
 local missed = lose "3 sends ACCEPT to 5"
-ask(3, "PROPOSE 3")
+propose(3, 3)
 wait "2s"
 missed:stop()
 learns(3, 3)
@@ -114,7 +212,7 @@ for asked = 2, 3 do
     begin("a proposer restarts and gets another value, and then node " .. asked .. " proposes")
     lose "1 sends PREPARE to 3"
     lose "1 sends ACCEPT to 3"
-    ask(1, "PROPOSE 1")
+    propose(1, 1)
     wait "2 sends PROMISE"
     disk_stall(1, "50ms")
     wait "10ms"
@@ -124,9 +222,8 @@ for asked = 2, 3 do
     lose "any sends DECIDED"
     restart(1)
     wait "100ms"
-    ask(1, "PROPOSE 2")
-    wait "1 has learned>0"
-    local value = state(1).learned
+    propose(1, 2)
+    local value = learned(1)
     crash(1)
     restart(2)
     wait "100ms"
@@ -139,22 +236,21 @@ local unasked = { lose "1 sends PREPARE to 4", lose "1 sends PREPARE to 5", lose
 for node = 4, 5 do lose("1 sends ACCEPT to " .. node) end
 lose "5 sends ACCEPT"
 delay("2 sends ACCEPTED to 1", "6s")
-ask(1, "PROPOSE 1")
+propose(1, 1)
 wait "2 sends ACCEPTED to 1"
 lose "1 sends ACCEPT to 2"
 pause(1)
-ask(5, "PROPOSE 5")
+propose(5, 5)
 wait "5 sends ACCEPT"
 crash(5)
 for _, fault in ipairs(unasked) do fault:stop() end
 resume(1)
 wait "7s"
-expect "1 has learned=0"
 
 begin "a PROMISE arrives when its ballot is long over"
 crash(3)
 delay("2 sends PROMISE to 1", 1, "8s")
-ask(1, "PROPOSE 1")
+propose(1, 1)
 wait "2 sends PROMISE"
 local unheard = { lose "1 sends PREPARE", lose "any sends PREPARE to 1", lose "any sends ACCEPT to 1" }
 restart(3)
@@ -168,20 +264,19 @@ begin("promises arrive twice", 5)
 cut { 1, 2 }
 duplicate "any sends PROMISE"
 never "1 sends ACCEPT"
-ask(1, "PROPOSE 1")
+propose(1, 1)
 wait "2s"
 
 begin("acceptances arrive twice", 5)
 for node = 3, 5 do lose("1 sends ACCEPT to " .. node) end
 duplicate "any sends ACCEPTED"
-ask(1, "PROPOSE 1")
+propose(1, 1)
 wait "2s"
-expect "1 has learned=0"
 
 for _, pair in ipairs { { "PREPARE", "PROMISE" }, { "ACCEPT", "ACCEPTED" } } do
     begin("a disk is slow, and " .. pair[2] .. " waits for it")
     crash(3)
-    ask(1, "PROPOSE 2")
+    propose(1, 2)
     wait("1 sends " .. pair[1] .. " to 2")
     disk_stall(2, "50ms")
     local early = never("2 sends " .. pair[2])
@@ -194,9 +289,7 @@ for _, nodes in ipairs { 3, 5 } do
     begin(nodes .. " nodes propose at once, and two of them cannot talk to each other", nodes)
     cut_link(1, nodes)
     cut_link(nodes, 1)
-    for node = 1, nodes do ask(node, "PROPOSE " .. node) end
-    wait "1 has learned>0"
-    local value = state(1).learned
-    expect(value <= nodes, "the value has been proposed")
+    for node = 1, nodes do propose(node, node) end
+    local value = learned(1)
     for node = 2, nodes do learns(node, value) end
 end

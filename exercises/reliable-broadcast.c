@@ -1,33 +1,32 @@
 /* Exercise 2: broadcast reliably, although messages are lost and senders crash.
  *
  * A client asks a node to BROADCAST a value from 1 to 5. A value is its own identity: to broadcast it again, at any
- * node, changes nothing. These must hold:
+ * node, changes nothing. With DELIVERED, a client asks how often the node has delivered a value. These must hold:
  *
- *   - If the node that was asked stays up, it delivers the value.
- *   - If any node that stays up delivers a value, all nodes that stay up do.
+ *   - If a node that stays up gets a value, from a client or another node, all nodes that stay up deliver it.
  *   - No node delivers a value twice, or one that nobody has broadcast.
  *   - When all nodes have all values, and messages get through, the nodes fall silent within two seconds.
  *
  * Messages can be lost, duplicated and reordered, and the network can be cut for any time. A node that crashes does not
  * come back. DATA carries a value, and ACK confirms it. Try again at least twice a second.
  *
- * Fill in the TODOs, and keep the names of messages and notes. Then try
+ * Fill in the TODOs. You are judged by your answers and messages, so keep their names and meanings. Then try
  *
  *     lockstep run reliable-broadcast.lua --diagram broadcast.svg
  *     lockstep sim reliable-broadcast.c
  *     lockstep explore reliable-broadcast.c --requests 1 */
 #include <lockstep_protocol.h>
 
-enum { DATA, ACK }; /* messages */
-enum { BROADCAST }; /* requests */
-enum { RETRY };     /* timers */
+enum { DATA, ACK };            /* messages */
+enum { BROADCAST, DELIVERED }; /* requests */
+enum { RETRY };                /* timers */
 enum { VALUES = 5 };
 
 LOCKSTEP_MESSAGE(value);
 
 struct state {
     bool asked[VALUES + 1];     /* by value: a client has asked this node to broadcast it */
-    bool delivered[VALUES + 1]; /* by value */
+    int delivered[VALUES + 1];  /* by value: how often */
     /* TODO: what else must a node remember? */
 };
 
@@ -39,11 +38,15 @@ static void deliver(struct state *self, int value)
 {
     lockstep_note("delivers %d", value);
     lockstep_require(!self->delivered[value], "ONCE %d is delivered twice", value);
-    self->delivered[value] = true;
+    self->delivered[value]++;
 }
 
 static void on_request(struct state *self, int request, int value)
 {
+    if (request == DELIVERED) {
+        lockstep_answer(self->delivered[value]);
+        return;
+    }
     self->asked[value] = true;
     broadcast(self, value);
     lockstep_answer(value);
@@ -86,7 +89,7 @@ static void on_timer(struct state *self, int timer)
 const struct lockstep_protocol protocol = {
     .state_size = sizeof(struct state),
     .messages = {[DATA] = "DATA value", [ACK] = "ACK value"},
-    .requests = {[BROADCAST] = "BROADCAST value"},
+    .requests = {[BROADCAST] = "BROADCAST value", [DELIVERED] = "DELIVERED value"},
     .timers = {[RETRY] = "retry"},
     .faults = "loss,duplicate,reorder,partition,omission",
     .dead = 1,

@@ -1,24 +1,23 @@
 -- Exercise 2: broadcast reliably, although messages are lost and senders crash.
 --
 -- A client asks a node to BROADCAST a value from 1 to 5. A value is its own identity: to broadcast it again, at any
--- node, changes nothing. These must hold:
+-- node, changes nothing. With DELIVERED, a client asks how often the node has delivered a value. These must hold:
 --
---   - If the node that was asked stays up, it delivers the value.
---   - If any node that stays up delivers a value, all nodes that stay up do.
+--   - If a node that stays up gets a value, from a client or another node, all nodes that stay up deliver it.
 --   - No node delivers a value twice, or one that nobody has broadcast.
 --   - When all nodes have all values, and messages get through, the nodes fall silent within two seconds.
 --
 -- Messages can be lost, duplicated and reordered, and the network can be cut for any time. A node that crashes does not
 -- come back. DATA carries a value, and ACK confirms it. Try again at least twice a second.
 --
--- Fill in the TODOs, and keep the names of messages and notes. Then try
+-- Fill in the TODOs. You are judged by your answers and messages, so keep their names and meanings. Then try
 --
 --     lockstep run reliable-broadcast.lua --diagram broadcast.svg
 --     lockstep sim reliable-broadcast.protocol.lua
 --     lockstep explore reliable-broadcast.protocol.lua --requests 1
 local protocol = {
     messages = { "DATA value", "ACK value" },
-    requests = { "BROADCAST value" },
+    requests = { "BROADCAST value", "DELIVERED value" },
     timers = { "retry" },
     faults = "loss,duplicate,reorder,partition,omission",
     dead = 1,
@@ -27,7 +26,7 @@ local protocol = {
 
 protocol.state = {
     asked = {},     -- by value: a client has asked this node to broadcast it
-    delivered = {}, -- by value
+    delivered = {}, -- by value: how often, or nil
     -- TODO: what else must a node remember?
 }
 
@@ -39,10 +38,11 @@ local broadcast -- defined below
 local function deliver(self, value)
     lockstep.note("delivers %d", value)
     lockstep.require(not self.delivered[value], "ONCE %d is delivered twice", value)
-    self.delivered[value] = true
+    self.delivered[value] = (self.delivered[value] or 0) + 1
 end
 
 function protocol.on_request(self, request, value)
+    if request == "DELIVERED" then return lockstep.answer(self.delivered[value] or 0) end
     self.asked[value] = true
     broadcast(self, value)
     lockstep.answer(value)

@@ -1,14 +1,14 @@
 /* Exercise 1: elect a leader on a ring (Chang and Roberts).
  *
- * The nodes form a ring, and each may send only to its successor. Each has a rank that the others do not know. A client
- * may ask any node to ELECT, also several nodes at once. Then every node must learn() the number of the node with the
- * highest rank.
+ * The nodes form a ring, and each may send only to its successor. Each draws a rank in on_start, which the others do
+ * not know. A client may ask any node to ELECT, also several nodes at once. Then every node must learn() the number of
+ * the node with the highest rank.
  *
  * ELECTION carries the rank of a candidate, and ELECTED the number of the winner. On a ring of n nodes, an election may
  * take n ELECTED messages. It may take 2n - 1 ELECTION messages if one node begins, and n(n + 1) / 2 if several do.
  * After that the ring is silent. Messages can be slow, but none is lost or overtaken, and no node crashes.
  *
- * Fill in the TODOs, and keep the names of messages and printed words. Then try
+ * Fill in the TODOs. You are judged by your answers and messages, so keep their names and meanings. Then try
  *
  *     lockstep run ring-election.lua --diagram ring.svg
  *     lockstep sim ring-election.c

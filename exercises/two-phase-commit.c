@@ -2,7 +2,7 @@
  *
  * There is one transaction, and node 1 is its coordinator. Clients give the nodes WORK for it. If that fails, the node
  * aborts by itself. Then a client asks node 1 to COMMIT, and gets 1 if the transaction commits and 0 if it aborts.
- * These must hold:
+ * The other nodes answer COMMIT in the same way once they know the outcome, and with -1 until then. These must hold:
  *
  *   - No node is ever COMMITTED if any node is ever ABORTED.
  *   - If no work and nothing else fails, the transaction commits.
@@ -13,7 +13,7 @@
  * Messages can be lost, duplicated and reordered. Any node can crash at any time, and restarts with only what it has
  * stored. PREPARE asks for a VOTE, DECISION tells the outcome, and with ASK a node inquires about it.
  *
- * Fill in the TODOs, and keep the names of messages and printed words. Then try
+ * Fill in the TODOs. You are judged by your answers and messages, so keep their names and meanings. Then try
  *
  *     lockstep run two-phase-commit.lua --diagram commit.svg
  *     lockstep sim two-phase-commit.c
@@ -60,10 +60,10 @@ static void on_request(struct state *self, int request, int value)
 {
     if (request == WORK && value == 1 && self->phase == INIT) /* this piece of work fails */
         move(self, ABORTED);
+    else if (request == COMMIT && is_decided(self))
+        lockstep_answer(self->phase == COMMITTED);
     else if (request == WORK || lockstep_self() != COORDINATOR)
         lockstep_answer(-1);
-    else if (is_decided(self))
-        lockstep_answer(self->phase == COMMITTED);
     else if (self->phase == INIT)
         begin(self);
 }

@@ -2,7 +2,7 @@
 --
 -- There is one transaction, and node 1 is its coordinator. Clients give the nodes WORK for it. If that fails, the node
 -- aborts by itself. Then a client asks node 1 to COMMIT, and gets 1 if the transaction commits and 0 if it aborts.
--- These must hold:
+-- The other nodes answer COMMIT in the same way once they know the outcome, and with -1 until then. These must hold:
 --
 --   - No node is ever COMMITTED if any node is ever ABORTED.
 --   - If no work and nothing else fails, the transaction commits.
@@ -13,7 +13,7 @@
 -- Messages can be lost, duplicated and reordered. Any node can crash at any time, and restarts with only what it has
 -- stored. PREPARE asks for a VOTE, DECISION tells the outcome, and with ASK a node inquires about it.
 --
--- Fill in the TODOs, and keep the names of messages and printed words. Then try
+-- Fill in the TODOs. You are judged by your answers and messages, so keep their names and meanings. Then try
 --
 --     lockstep run two-phase-commit.lua --diagram commit.svg
 --     lockstep sim two-phase-commit.protocol.lua
@@ -52,10 +52,10 @@ end
 function protocol.on_request(self, request, value)
     if request == "WORK" and value == 1 and self.phase == "INIT" then -- this piece of work fails
         move(self, "ABORTED")
+    elseif request == "COMMIT" and is_decided(self) then
+        lockstep.answer(self.phase == "COMMITTED")
     elseif request == "WORK" or lockstep.self() ~= COORDINATOR then
         lockstep.answer(-1)
-    elseif is_decided(self) then
-        lockstep.answer(self.phase == "COMMITTED")
     elseif self.phase == "INIT" then
         begin(self)
     end

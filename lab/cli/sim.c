@@ -10,6 +10,7 @@
 #include "tools/build.h"
 #include "lab/cli/cli.h"
 #include "tools/installed.h"
+#include "lab/cli/sim_exercise.h"
 #include "lab/cli/sim_failure.h"
 #include "lab/cli/sim_options.h"
 #include "lab/own/own.h"
@@ -219,5 +220,6 @@ int sim_run(int argc, char **argv)
     listen_to_interruptions();
     if (options.shrink_path != NULL)
         return sim_shrink(&options, &interrupted);
-    return wants_survey(&options, under_mpi) ? survey(&options) : run_campaign(&options, under_mpi);
+    int status = wants_survey(&options, under_mpi) ? survey(&options) : run_campaign(&options, under_mpi);
+    return status == CLI_OK && (!under_mpi || rank == 0) ? sim_exercise(&options.campaign.world) : status;
 }

@@ -7,6 +7,7 @@
 
 #include "base/panic.h"
 #include "contract/reply.h"
+#include "lab/exercise/exercise.h"
 #include "lab/own/own_internal.h"
 #include "service/none/none.h"
 
@@ -218,5 +219,5 @@ bool own_declare(struct own *own, const char *fields, const char *path)
            names_fit(own, code->timers, OWN_COUNT(timers), "timers", true, path) &&
            names_fit(own, code->rules, OWN_COUNT(rules), "rules", true, path) &&
            take_fields(own, fields != NULL ? fields : "", path) && take_messages(own, path) &&
-           take_requests(own, path) && take_faults(own, path) && handlers_fit(own, path);
+           take_requests(own, path) && exercise_attach(own, path) && take_faults(own, path) && handlers_fit(own, path);
 }

@@ -44,6 +44,7 @@ struct scenario_tools {
 
 struct scenario_options {
     const char *path;            /* of the script */
+    const struct protocol *solution; /* what the protocol "./NAME" means; NULL: the file that is there */
     const char *const *breaks;   /* names of rules to switch off, besides the script's own; ends with NULL; or NULL */
     const uint64_t *seed;        /* in place of the script's; or NULL */
     FILE *out;                   /* a line for each expectation and what was seen; NULL: none */

@@ -5,6 +5,7 @@
 #include <lauxlib.h>
 
 #include "base/time.h"
+#include "lab/exercise/exercise.h"
 #include "lab/own/own.h"
 #include "lab/search/mutants.h"
 #include "lab/scenario/scenario_stage.h"
@@ -19,7 +20,10 @@ enum { RUN_S = 60, GROUPS_MAX = 3 /* that a script may create */ };
 static const struct protocol *take_file(lua_State *state, const char *name)
 {
     const char *script = stage_of(state)->options->path, *slash = strrchr(script, '/');
+    const struct protocol *solution = stage_of(state)->options->solution;
     char path[2 * PATH_MAX], why[OWN_WHY_SIZE];
+    if (solution != NULL && strncmp(name, "./", 2) == 0 && strchr(name + 2, '.') == NULL)
+        return solution;
     snprintf(path, sizeof path, "%.*s%s", slash != NULL && name[0] != '/' ? (int)(slash + 1 - script) : 0, script,
              name);
     const struct protocol *protocol = own_load(path, why);
@@ -267,6 +271,9 @@ static void take_settings(lua_State *state, struct stage *stage)
 {
     stage->next_title[0] = '\0';
     take_first_settings(state, &stage->next);
+    if (stage->is_exercise && !exercise_has_judge(stage->next.protocol))
+        luaL_error(state, "this exercise would not judge %s: a solution NAME.c or NAME" OWN_LUA_ENDING " needs "
+                   "NAME.lua beside it, with a line that begins with `exercise {`", stage->next.protocol->name);
     for (const char *const *name = early_settings; *name != NULL; name++) {
         if (lua_getfield(state, 1, *name) != LUA_TNIL)
             take_setting(state, stage, *name);

@@ -100,6 +100,7 @@ struct stage {
     char lists[STAGE_LISTS][STAGE_SENTENCE_SIZE]; /* what picture{} has said before the first run, for all of them */
     uint32_t drawn;                               /* items of the run's drawings */
     struct plan plan;
+    bool is_exercise;     /* exercise{} was called: each protocol must have its judge */
     bool planned;         /* plan{} was called: the run goes to its end */
     struct world *world;  /* NULL: none */
     int64_t ended_ns;     /* of the last run, once it is over */

@@ -100,6 +100,14 @@ static int word_for_index(lua_State *state)
     return 0;
 }
 
+/* exercise { … } is read with the solution (lab/exercise/exercise.h). A solution of another name would have no judge. */
+static int word_exercise(lua_State *state)
+{
+    luaL_checktype(state, 1, LUA_TTABLE);
+    stage_of(state)->is_exercise = true;
+    return 0;
+}
+
 /* ---- wait ---- */
 
 static void take_wait_sentences(lua_State *state, struct stage *stage, struct stage_story *story)
@@ -392,7 +400,8 @@ void stage_define_words(struct stage *stage)
     static const struct luaL_Reg words[] = {
         {"scenario", word_scenario}, {"plan", word_plan},   {"violates", word_violates}, {"wait", word_wait},
         {"count", word_count}, {"marshaled", word_marshaled},       {"never", word_never}, {"expect", word_expect},     {"when", word_when},
-        {"state", word_state},       {"chapter", word_for_index}, {"covers", word_for_index}, {NULL, NULL},
+        {"state", word_state},       {"chapter", word_for_index}, {"covers", word_for_index},
+        {"exercise", word_exercise}, {NULL, NULL},
     };
     lua_State *state = stage->lua.state;
     define_handle(state);

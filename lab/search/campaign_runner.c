@@ -11,6 +11,7 @@
 
 #include "base/address_space.h"
 #include "base/panic.h"
+#include "lab/exercise/exercise.h"
 #include "lab/exhibit/exhibit.h"
 #include "lab/exhibit/facts_run.h"
 #include "lab/search/campaign.h"
@@ -189,6 +190,8 @@ static void run_guarded(struct campaign_runner *runner, const struct world_optio
         facts_run_finish(runner->facts, runner->made);
     if (!result->world.violated && healed && runner->judge != NULL && runner->exhibit->judge.finish != NULL)
         runner->exhibit->judge.finish(runner->judge, runner->made);
+    if (!result->world.violated && healed && exercise_has_judge(options->protocol))
+        exercise_judge_finish();
     if (!result->world.violated && options->protocol->traits.one_log)
         judge_agreement_finish(&runner->agreement, runner->made);
     if (!result->world.violated && runner->history != NULL)
@@ -210,6 +213,8 @@ static struct world_watch watch_all(struct campaign_runner *runner, const struct
         judge.context = runner->judge;
         watch_list_add(list, judge);
     }
+    if (exercise_has_judge(options->protocol))
+        watch_list_add(list, exercise_judge_begin(options, &runner->made));
     if (runner->history != NULL)
         watch_list_add(list, judge_history_begin(runner->history));
     if (options->protocol->traits.one_log) { /* else nothing is promised of what clients ask */

@@ -1,16 +1,16 @@
 /* A solution of exercises/reliable-broadcast.c. Each rule that can be broken is a typical mistake. */
 #include <lockstep_protocol.h>
 
-enum { DATA, ACK }; /* messages */
-enum { BROADCAST }; /* requests */
-enum { RETRY };     /* timers */
+enum { DATA, ACK };            /* messages */
+enum { BROADCAST, DELIVERED }; /* requests */
+enum { RETRY };                /* timers */
 enum { VALUES = 5 };
 
 LOCKSTEP_MESSAGE(value);
 
 struct state {
     bool asked[VALUES + 1];                         /* by value: a client has asked this node to broadcast it */
-    bool delivered[VALUES + 1];                     /* by value */
+    int delivered[VALUES + 1];                      /* by value: how often */
     bool lacks[VALUES + 1][LOCKSTEP_NODES_MAX + 1]; /* by value and node: it has not confirmed it */
     int retries;                                    /* counted only by a mistake */
 };
@@ -23,11 +23,15 @@ static void deliver(struct state *self, int value)
 {
     lockstep_note("delivers %d", value);
     lockstep_require(!self->delivered[value], "ONCE %d is delivered twice", value);
-    self->delivered[value] = true;
+    self->delivered[value]++;
 }
 
 static void on_request(struct state *self, int request, int value)
 {
+    if (request == DELIVERED) {
+        lockstep_answer(self->delivered[value]);
+        return;
+    }
     self->asked[value] = true;
     broadcast(self, value);
     lockstep_answer(value);
@@ -117,7 +121,7 @@ static void on_timer(struct state *self, int timer)
 const struct lockstep_protocol protocol = {
     .state_size = sizeof(struct state),
     .messages = {[DATA] = "DATA value", [ACK] = "ACK value"},
-    .requests = {[BROADCAST] = "BROADCAST value"},
+    .requests = {[BROADCAST] = "BROADCAST value", [DELIVERED] = "DELIVERED value"},
     .timers = {[RETRY] = "retry"},
     .rules = {"delivered-again", "not-relayed", "relayed-once", "never-silent", "acked-once", "not-resent", "gives-up",
               "ack-of-all", "one-ack-suffices", "any-ack-stops-timer"},

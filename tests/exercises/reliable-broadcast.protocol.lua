@@ -1,7 +1,7 @@
 -- A solution of exercises/reliable-broadcast.protocol.lua. Each rule that can be broken is a typical mistake.
 local protocol = {
     messages = { "DATA value", "ACK value" },
-    requests = { "BROADCAST value" },
+    requests = { "BROADCAST value", "DELIVERED value" },
     timers = { "retry" },
     faults = "loss,duplicate,reorder,partition,omission",
     dead = 1,
@@ -10,7 +10,7 @@ local protocol = {
 
 protocol.state = {
     asked = {},     -- by value: a client has asked this node to broadcast it
-    delivered = {}, -- by value
+    delivered = {}, -- by value: how often, or nil
     lacks = { {}, {}, {}, {}, {} }, -- by value and node: it has not confirmed it
     retries = 0,                    -- counted only by a mistake
 }
@@ -23,10 +23,11 @@ local broadcast -- defined below
 local function deliver(self, value)
     lockstep.note("delivers %d", value)
     lockstep.require(not self.delivered[value], "ONCE %d is delivered twice", value)
-    self.delivered[value] = true
+    self.delivered[value] = (self.delivered[value] or 0) + 1
 end
 
 function protocol.on_request(self, request, value)
+    if request == "DELIVERED" then return lockstep.answer(self.delivered[value] or 0) end
     self.asked[value] = true
     broadcast(self, value)
     lockstep.answer(value)

@@ -42,10 +42,10 @@ static void on_request(struct state *self, int request, int value)
 {
     if (request == WORK && value == 1 && self->phase == INIT) /* this piece of work fails */
         move(self, ABORTED);
+    else if (request == COMMIT && is_decided(self))
+        lockstep_answer(self->phase == COMMITTED);
     else if (request == WORK || lockstep_self() != COORDINATOR)
         lockstep_answer(-1);
-    else if (is_decided(self))
-        lockstep_answer(self->phase == COMMITTED);
     else if (self->phase == INIT)
         begin(self);
 }

@@ -34,10 +34,10 @@ end
 function protocol.on_request(self, request, value)
     if request == "WORK" and value == 1 and self.phase == "INIT" then -- this piece of work fails
         move(self, "ABORTED")
+    elseif request == "COMMIT" and is_decided(self) then
+        lockstep.answer(self.phase == "COMMITTED")
     elseif request == "WORK" or lockstep.self() ~= COORDINATOR then
         lockstep.answer(-1)
-    elseif is_decided(self) then
-        lockstep.answer(self.phase == "COMMITTED")
     elseif self.phase == "INIT" then
         begin(self)
     end
