@@ -22,7 +22,7 @@ string(JOIN "|" left_out
   "^lab/world/clients/dns_client\\.c"
   "^src/service/kv/script/script_(machine|stack|hooks)\\.c"
   "^lab/own/c/"
-  "^lab/(program|replay|cli/lessons)/"
+  "^lab/(program|replay|cli/lessons|cli/grade)/"
   "^lab/cli/(main|scenario_process|diagram|explore.*|mutants|new|protocols|recordings|replay|sim_program)\\.c"
   "^lessons/module\\.c")
 lockstep_module(trace EXCEPT "${left_out}" LIBRARIES lockstep_libraries

@@ -20,4 +20,9 @@ const struct protocol *subcommand_protocol(const struct subcommand *command, int
 extern const struct subcommand cli_sim_program;
 bool sim_runs_program(int argc, char **argv);
 
+/* `lockstep grade` starts `lockstep-lab graded COMMAND…` in each sandbox, and grade_inside() then runs that command. */
+extern const struct subcommand cli_grade;
+#define GRADE_INSIDE "graded"
+int grade_inside(const struct subcommand *command, int argc, char **argv);
+
 #endif

@@ -17,6 +17,7 @@ static const struct subcommand *const commands[] = {
     &cli_explore,
     &cli_mutants,
     &cli_new,
+    &cli_grade,
     &cli_measure,
     &cli_check,
     &cli_plan,
@@ -45,7 +46,8 @@ int main(int argc, char **argv)
 {
     (void)signal(SIGCHLD, SIG_DFL); /* if our parent ignored it, our children would leave no status */
     bool helps = argc > 2 && strcmp(argv[1], "help") == 0, completes = argc > 3 && strcmp(argv[1], "complete") == 0;
-    int first = helps || completes ? 2 : 1;
+    bool graded = argc > 2 && strcmp(argv[1], GRADE_INSIDE) == 0;
+    int first = helps || completes || graded ? 2 : 1;
     const struct subcommand *command = argc > first ? command_find(argv[first]) : NULL;
     if (command == NULL) {
         fputs("lockstep-lab: this program runs the laboratory for `lockstep`; see `lockstep help`\n", stderr);
@@ -53,6 +55,8 @@ int main(int argc, char **argv)
     }
     if (command == &cli_sim && sim_runs_program(argc - first, argv + first))
         command = &cli_sim_program;
+    if (graded)
+        return grade_inside(command, argc - first, argv + first);
     if (helps)
         return help(command, argc - first, argv + first);
     if (!completes)

@@ -18,6 +18,7 @@ static const struct subcommand commands[] = {
     {"explore", "execute every ordering of a small configuration", .run = laboratory_run},
     {"mutants", "switch rules off and count the seeds until the laboratory notices", .run = laboratory_run},
     {"new", "begin a protocol of your own, or an exercise", .run = laboratory_run},
+    {"grade", "mark a class's submissions, each in a sandbox", .run = laboratory_run},
     {"measure", "count what protocols cost in groups of up to thousands, beside theory", .run = laboratory_run},
     {"check", "check recorded histories and traces", .run = laboratory_run},
     {"plan", "say what can agree under given failures, and how available it is", .run = laboratory_run},
