@@ -3,7 +3,7 @@
 scenario "exercise: single-decree Paxos"
 
 -- This judges each run below, and each of `lockstep sim`, by its requests, answers and messages.
--- What a node tells itself is not on the network, so a proposer counts as an acceptor that agrees.
+-- What a node tells itself is not on the network, so a node that proposes or answers counts as an acceptor that agrees.
 local function judge(run)
     local on, n, proposed, answered = {}, run.nodes, {}, nil
     local offered, promises = {}, {} -- by node and ballot: the values of ACCEPTs, and the senders of PROMISEs
@@ -66,6 +66,7 @@ local function judge(run)
     end
 
     function on.answered(node, request, value, answer)
+        for ballot in pairs(offered[node]) do accepts(node, ballot) end
         answered = answered or answer
         run.require(answer == answered, "AGREEMENT clients have got both %s and %s", answered, answer)
         run.require(proposed[answer], "VALIDITY node %d answers %s, which nobody has proposed", node, answer)

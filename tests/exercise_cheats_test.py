@@ -94,6 +94,46 @@ ON_SOLUTIONS = [
     ("two-phase-commit", C, "VOTES|AGREEMENT", "        begin(self);", "        move(self, COMMITTED);"),
     ("paxos", C, "QUORUM", "        propose(self, value);", "        learn(self, value);"),
 ]
+# A judge must not insist on our solution's ways. In this Paxos, every node learns from the ACCEPTEDs that go to all.
+OTHER_PAXOS = """
+function protocol.on_start(self)
+    self.stable, self.votes = lockstep.load() or { promised = 0, accepted = 0, value = 0, own = 0 }, {}
+end
+function propose(self, value)
+    self.stable.own = (math.max(self.stable.own, self.stable.promised) // 16 + 1) * 16 + lockstep.self()
+    lockstep.store(self.stable)
+    self.wish, self.best, self.votes.PROMISE = value, { accepted = 0, value = value }, nil
+    lockstep.send(lockstep.ALL, "PREPARE", { ballot = self.stable.own })
+    lockstep.set_timer("retry", 100 + lockstep.random(200))
+end
+local function completes_majority(self, from, message)
+    local votes = self.votes[message.type]
+    if not votes or votes.ballot < message.ballot then votes = { ballot = message.ballot, count = 0 } end
+    if votes.ballot > message.ballot or votes[from] then return false end
+    self.votes[message.type], votes[from], votes.count = votes, true, votes.count + 1
+    return votes.count == lockstep.nodes() // 2 + 1
+end
+function protocol.on_message(self, from, message)
+    local stable, ballot = self.stable, message.ballot
+    if message.type == "ACCEPTED" then
+        if completes_majority(self, from, message) then learn(self, message.value) end
+    elseif message.type == "PROMISE" then
+        if ballot ~= stable.own or not self.best then return end
+        if message.accepted > self.best.accepted then self.best = message end
+        if completes_majority(self, from, message) then
+            lockstep.send(lockstep.ALL, "ACCEPT", { ballot = ballot, value = self.best.value })
+        end
+    elseif message.type == "ACCEPT" and ballot >= stable.promised then
+        stable.promised, stable.accepted, stable.value = ballot, ballot, message.value
+        lockstep.store(stable)
+        lockstep.send(lockstep.ALL, "ACCEPTED", { ballot = ballot, value = message.value })
+    elseif ballot >= stable.promised then
+        stable.promised = ballot
+        lockstep.store(stable)
+        lockstep.send(from, "PROMISE", { ballot = ballot, accepted = stable.accepted, value = stable.value })
+    end
+end
+function protocol.on_timer(self) propose(self, self.wish) end"""
 
 
 def lockstep(status, pattern, *words):
@@ -139,6 +179,8 @@ def cheats():
         lockstep(0, " 0 violations.*agrees too", "sim", code, "--seeds", "1..20", "--time", "5s")
         for mistake in mistakes_of(code):
             lockstep(1, "DISAGREES", "run", f"{name}.lua", "--quiet", "--break", mistake)
+    code = write_blinded("exercises", "paxos", LUA, "\nreturn protocol", f"{OTHER_PAXOS}\nreturn protocol")
+    lockstep(0, "agrees too", "sim", code, "--seeds", "1..50", "--time", "5s", "--nodes", "3")
     for name, violation, added in ON_SKELETONS:
         is_refused(name, write_blinded("exercises", name, LUA, "\nreturn protocol", f"{added}\nreturn protocol"),
                    violation)

@@ -163,6 +163,8 @@ bool grade_sandbox_read(struct grade_sandbox *sandbox)
     size_t got = size > 0 ? (size_t)size : 0;
     printed->size -= READ_SIZE - got;
     sandbox->printed_bytes += got;
+    for (uint8_t *at = printed->data + printed->size - got; at < printed->data + printed->size; at++)
+        *at = *at == '\t' ? ' ' : *at; /* it would be shown as \x09 */
     return size > 0 || (size < 0 && errno == EINTR);
 }
 
