@@ -5,7 +5,7 @@
 scenario "the majority of the vectors alone splits loyal members, and the corrected rule does not"
 chapter "agreement"
 covers "AG-7"
-picture { hide = "clients,times" }
+picture { hide = "clients,times,chart", show = "vectors" }
 
 -- A script of the adversary's that splits them.
 local SCRIPT = 3

@@ -5,10 +5,10 @@
 scenario "three members, one traitor: a loyal member's value cannot be known"
 chapter "agreement"
 covers "AG-7"
-picture { hide = "clients" }
+picture { hide = "clients,times", show = "vectors" }
 
 -- A script of the adversary's that lies about what the others have said.
-local SCRIPT = 1
+local SCRIPT = 3
 
 group { protocol = "byzantine-vectors", nodes = 3 }
 wait "100ms"
@@ -19,7 +19,6 @@ for i = 1, 3 do
 end
 wait { "1 receives VECTOR from 3", "2 receives VECTOR from 3" }
 for i = 1, 2 do
-    print("member " .. i .. " heard (" .. state(i).heard .. ")")
     expect(string.sub(state(i).heard, 1, 4) == "1,2,", "member " .. i .. " knows what the loyal ones say of themselves")
 end
 violates "BV-1"

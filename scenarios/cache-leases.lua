@@ -13,12 +13,13 @@ local function story(title, lease_ms, breaks)
     ask(2, "SET x a"):answers "OK"
     ask(3, "GET x"):answers "a"
     picture { from = "here" }
-    print "B has cached x=a"
+    print("B has cached " .. state(3).cache)
     cut { 3 }
     return ask(2, "SET x b")
 end
 
-local write = story("a lease of 200 ms", 200)
+local LEASE_MS = 200
+local write = story(("a lease of %d ms"):format(LEASE_MS), LEASE_MS)
 wait "190ms"
 write:is_open()
 wait("2 receives WRITE_ACK", "120ms")

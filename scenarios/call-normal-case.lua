@@ -10,25 +10,41 @@
 scenario "a remote procedure call without a failure: bind, request and result"
 chapter "calls"
 covers "RPC-7"
-picture { names = { "client", "server" } }
+picture { names = { "client", "server" }, show = "LOCATE,HERE", hide = "total,times" }
 picture { layers = { "(client)|(server)", "caller|procedure", "client stub|server stub", "its OS|its OS", "network" } }
 
 group { protocol = "remote-call", nodes = 2 }
 wait "100ms"
 ask(1, "CALL 2 add at-most-once"):answers "1"
+picture { to = "here" }
 local binds = count "1 sends LOCATE"
 ask(1, "CALL 2 add at-most-once"):answers "2"
 expect(binds > 0 and count "1 sends LOCATE" == binds, "the server is looked for only before the first call")
 expect("1 sends REQUEST", 2)
 expect("2 sends RESULT", 2)
 
--- The last request as the stub has marshaled it. A number's lowest byte comes first, on every machine.
-local SHOWN, head, bytes = { number = true, caller = true, name_size = true, length = true, bytes = true }, {}, {}
-for _, field in ipairs(marshaled "1 sends REQUEST") do
+-- Both stubs agree that a number's lowest byte comes first, whatever their machines do. The last row shows what a
+-- machine with the other order would read, if it took the bytes as they are.
+local function value(field, bytes)
+    local number = 0
+    for at = #bytes, 1, -1 do
+        number = number * 256 + bytes:byte(at)
+    end
+    return field.name == "bytes" and '"' .. field.bytes .. '"' or number
+end
+
+local SHOWN = { caller = "the caller", length = "length of the name", bytes = "the procedure" }
+local head, rows = { "" }, { { "the client stub packs" }, { "bytes in the network" }, { "the server stub unpacks" },
+    { "read in the other byte order" } }
+local received = marshaled "2 receives REQUEST"
+for i, field in ipairs(marshaled "1 sends REQUEST") do
     if SHOWN[field.name] then
-        head[#head + 1] = field.name == "bytes" and '"' .. field.bytes .. '"' or field.name
-        local hex = (" %02x"):rep(#field.bytes):format(field.bytes:byte(1, -1)):sub(2)
-        bytes[#bytes + 1] = { hex, colour = field.name == "bytes" and "green" or "blue" }
+        local right, swapped = value(field, received[i].bytes), value(field, field.bytes:reverse())
+        head[#head + 1] = SHOWN[field.name]
+        rows[1][#head] = { value(field, field.bytes), colour = "green" }
+        rows[2][#head] = { (" %02x"):rep(#field.bytes):format(field.bytes:byte(1, -1)):sub(2), colour = "blue" }
+        rows[3][#head] = { right, colour = "green" }
+        rows[4][#head] = { swapped, colour = swapped ~= right and "red" or "grey" }
     end
 end
-draw { title = "five fields of the second REQUEST, as marshaled", head = head, rows = { bytes } }
+draw { title = "marshaling: fields of the REQUEST", head = head, rows = rows }

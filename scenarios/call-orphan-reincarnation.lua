@@ -16,7 +16,7 @@ local function call(procedure, title)
     wait "2 has locks=1"
 end
 
-call("hold", "the call of P3 is spared")
+call("hold", "another caller's call is spared")
 ask(3, "CALL 2 work at-most-once reincarnation")
 wait "2 has locks=2"
 crash(1, "20ms")

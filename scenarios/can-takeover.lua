@@ -6,14 +6,17 @@ chapter "naming"
 covers "NM-5"
 picture { hide = "timeouts,SEEN,PROBE,UPDATE,GREET,REPLY,P4" }
 
-local function show(title, marked)
+local zones = {} -- as they were drawn before; what has changed since is amber
+local function show(title)
     local areas = {}
     for node = 1, 4 do
         for _, zone in ipairs(split(state(node) and state(node).zones or "", ",")) do
             local area = split(zone, "-x")
-            area[5], area.colour = "P" .. node, node == marked and "amber" or "blue"
+            local changed = zones[node] ~= nil and zones[node] ~= state(node).zones
+            area[5], area.colour = "P" .. node, changed and "amber" or "blue"
             areas[#areas + 1] = #area == 5 and area or nil
         end
+        zones[node] = state(node) and state(node).zones or ""
     end
     draw { title = title, areas = areas }
 end
@@ -22,7 +25,7 @@ group { protocol = "can", nodes = 4, with = "points=20,20,70,20,20,70,70,70 resc
     title = "P2 and P3 are equally large" }
 wait "500ms"
 expect "1 has zones=0-50x0-50"
-show("before", 1)
+show "before"
 picture { from = "here" }
 crash(1)
 delay("any sends TAKEOVER", "8ms")
@@ -31,4 +34,4 @@ wait("3 notes yields to @", "1s")
 wait "3 has zones=0-50x50-100"
 wait "30ms"
 expect "2 has zones=50-100x0-50,0-50x0-50"
-show("after", 2)
+show "after"

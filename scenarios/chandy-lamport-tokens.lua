@@ -10,23 +10,28 @@
 scenario "a snapshot of tokens in flight finds all of them, in processes and channels"
 chapter "recovery"
 covers "REC-5"
-picture { hide = "clients,deliveries,REPORT,snapshot" }
+picture { hide = "clients,deliveries,REPORT,snapshot,times" }
 
 group { protocol = "chandy-lamport", nodes = 3, latency = "20ms" }
 
-wait "500ms"
+wait "480ms"
+picture { from = "here" }
+wait "20ms"
 local snapshot = ask(1, "SNAPSHOT")
-print "a token that crosses the cut is recorded as being in its channel"
 wait { "1 notes state recorded", "2 notes state recorded", "3 notes state recorded" }
 wait { "1 notes snapshot complete here", "2 notes snapshot complete here", "3 notes snapshot complete here" }
 
 picture { to = "here" }
-local held, travelling = 0, 0
+local held, travelling, parts = 0, 0, {}
 for _, part in ipairs(snapshot:answer()) do
     local node, channels = part[1], part[4]
     held = held + part[3]
     travelling = travelling + #channels
+    parts[node] = ("%d to P%d"):format(#channels, node)
     expect(node .. " stores CHANNEL", #channels)
 end
+picture { from = "here" }
+print(("the snapshot has %d tokens: %d in processes, and in channels %s"):format(held + travelling, held,
+    table.concat(parts, ", ")))
 expect(travelling > 0, "there were tokens in channels")
 expect(held + travelling == 6, "all six tokens are found")

@@ -11,6 +11,7 @@ group { protocol = "independent-checkpoints", nodes = 2 }
 picture { hide = "clients,HEARD" }
 wait "100ms"
 
+local taken = 0
 for turn = 0, 3 do
     local from, to = 1 + turn % 2, 2 - turn % 2
     ask(from, "SEND " .. to)
@@ -18,6 +19,7 @@ for turn = 0, 3 do
     if turn < 3 then
         wait "1ms"
         ask(to, "CHECKPOINT"):answers "OK"
+        taken = taken + 1
         wait "1ms"
     end
 end
@@ -28,5 +30,5 @@ wait "P1 notes rolls back to checkpoint # with value=1"
 wait "P2 notes rolls back to checkpoint # with value=1"
 wait "P1 notes rolls back to checkpoint # with value=0"
 wait "P2 notes rolls back to checkpoint # with value=0"
-print "all three checkpoints were useless"
+print(("all %d checkpoints were useless"):format(taken))
 wait "5ms"

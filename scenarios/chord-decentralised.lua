@@ -5,10 +5,10 @@ scenario "Chord needs no complete knowledge, no particular member and no common 
 chapter "architecture"
 covers "AR-11 NM-4"
 picture { hide = "chart,timeouts,STABILIZE,STATE,NOTIFY,SEEN,FIX,FINGER,PROBE", runs = { 1 } }
-picture { names = { "1", "4", "9", "11", "14", "18", "20", "21", "28" } }
 
 -- Key 26 belongs to the ninth member, or to the first if that one is dead.
 local IDS = { 1, 4, 9, 11, 14, 18, 20, 21, 28 }
+picture { names = table.concat(IDS, ",") }
 for victim = 1, 9 do
     group {
         protocol = "chord", nodes = 9, with = "bits=5 ids=" .. table.concat(IDS, ","),
@@ -29,7 +29,7 @@ for victim = 1, 9 do
             expect(ask(asker, "LOOKUP 26"):answer()[1] == (victim == 9 and 1 or 9), "P" .. asker .. " finds the owner")
             local nodes = {}
             for node, id in ipairs(IDS) do
-                nodes[node] = { node, at = id, colour = node == victim and "red" or node == asker and "amber" or nil }
+                nodes[node] = { node, at = id, colour = node == asker and "amber" or nil }
             end
             if asker <= 3 then
                 local title = ("%d looks a key up, and %d is dead"):format(IDS[asker], IDS[victim])

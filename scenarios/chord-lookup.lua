@@ -8,22 +8,22 @@
 scenario "Chord: two lookups by finger tables"
 chapter "naming"
 covers "NM-4"
-picture { names = { "1", "4", "9", "11", "14", "18", "20", "21", "28" },
-    hide = "chart,clients,timeouts,STABILIZE,STATE,NOTIFY,SEEN,FIX,FINGER,PROBE" }
+local IDS = "1,4,9,11,14,18,20,21,28"
+picture { names = IDS, hide = "chart,clients,timeouts,STABILIZE,STATE,NOTIFY,SEEN,FIX,FINGER,PROBE" }
 
 -- The ring with the lookups since the last drawing. These members have their fingers beside them.
-local function show(title, ...)
+local function show(title, key)
     local nodes = {}
     for node = 1, 9 do
         nodes[node] = { node, at = tonumber(state(node).id) }
-    end
-    for _, node in ipairs { ... } do
-        nodes[node].note, nodes[node].colour = state(node).fingers, "amber"
+        if count(node .. " sends LOOKUP with key=" .. key) > 0 then
+            nodes[node].note, nodes[node].colour = state(node).fingers, "amber"
+        end
     end
     draw { title = title, ring = 32, nodes = nodes, messages = "LOOKUP", remarks = { "beside a member: its fingers" } }
 end
 
-group { protocol = "chord", nodes = 9, with = "bits=5 ids=1,4,9,11,14,18,20,21,28" }
+group { protocol = "chord", nodes = 9, with = "bits=5 ids=" .. IDS }
 wait "2s"
 expect "1 has fingers=4,4,9,9,18"
 expect "2 has fingers=9,9,9,14,20"
@@ -32,9 +32,9 @@ expect "9 has fingers=1,1,1,4,14"
 
 picture { from = "here" }
 ask(1, "LOOKUP 26"):answers "[9, 4]" -- the ninth node, after four hops
-show("the first lookup", 1, 6, 7, 8)
+show("the first lookup", 26)
 ask(9, "LOOKUP 12"):answers "[5, 4]"
-show("the second lookup", 9, 2, 3, 4)
+show("the second lookup", 12)
 for _, hop in ipairs { { 1, 6, 26 }, { 6, 7, 26 }, { 7, 8, 26 }, { 8, 9, 26 }, { 9, 2, 12 }, { 2, 3, 12 } } do
     expect(string.format("%d sends LOOKUP to %d with key=%d", table.unpack(hop)), 1)
 end

@@ -53,7 +53,8 @@ local LINE = "%-22s%-8s%-12s%s"
 print(LINE:format("a finger is", "hops", "ms a hop", "ms a lookup"))
 
 -- Each member looks up one key of each.
-local function row(title, choices)
+local function row(choices)
+    local title = choices == 1 and "the first" or "the nearest of " .. (choices == MEMBERS and "all" or choices)
     for at, member in ipairs(ring) do
         member.fingers, member.successor = fingers_of(at, choices), ring[at % MEMBERS + 1]
     end
@@ -70,7 +71,7 @@ local function row(title, choices)
     return { hops = hops, ms = ms }
 end
 
-local first, two, all = row("the first", 1), row("the nearer of two", 2), row("the nearest of all", MEMBERS)
+local first, two, all = row(1), row(2), row(MEMBERS)
 expect(all.hops < 1.1 * first.hops, "chosen fingers take hardly more hops than Chord's own")
 expect(all.ms < two.ms and two.ms < first.ms, "the more choice there is, the quicker a lookup")
 

@@ -5,14 +5,16 @@
 scenario "Chord: proximity routing avoids a finger that is far away"
 chapter "naming"
 covers "NM-4"
-picture { names = "1,4,9,11,14,18,20,21,28", hide = "chart,STABILIZE,STATE,NOTIFY,timeouts" }
+local IDS, FAR = "1,4,9,11,14,18,20,21,28", 6
+picture { names = IDS, hide = "chart,STABILIZE,STATE,NOTIFY,timeouts" }
 
-local function story(title, candidates)
+local function story(candidates)
+    local title = "candidates for each finger: " .. candidates
     group {
         protocol = "chord", nodes = 9, title = title,
-        with = "bits=5 ids=1,4,9,11,14,18,20,21,28 candidates=" .. candidates,
+        with = "bits=5 ids=" .. IDS .. " candidates=" .. candidates,
     }
-    slow_link(1, 6, "60s", "20ms")
+    slow_link(1, FAR, "60s", "20ms")
     wait "5s"
     picture { from = "here" }
     local before = count "1 sends LOOKUP to 6"
@@ -21,10 +23,10 @@ local function story(title, candidates)
     for node = 1, 9 do
         nodes[node] = { node, at = tonumber(state(node).id) }
     end
-    nodes[6].note, nodes[6].colour = "far from 1", "red"
+    nodes[FAR].note, nodes[FAR].colour = "far from " .. state(1).id, "red"
     draw { title = title, ring = 32, nodes = nodes, messages = "LOOKUP" }
     return count "1 sends LOOKUP to 6" - before
 end
 
-expect(story("one member for each finger", 1) == 1, "the lookup goes by way of 18")
-expect(story("up to four", 4) == 0, "it goes to a nearer candidate")
+expect(story(1) == 1, "the lookup goes by way of 18")
+expect(story(4) == 0, "it goes to a nearer candidate")

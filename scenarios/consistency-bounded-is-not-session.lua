@@ -8,11 +8,12 @@ covers "REP-12"
 picture { hide = "YES,ACK" }
 
 group { protocol = "raft", nodes = 3 }
+local LEVEL = "bounded 1000"
 local at_home, bounded, session = 0, 1, 2
 
 wait "S1 leads"
 ask("S1", "SET x old", at_home):answers "OK"
-ask("S3", "CLIENT CONSISTENCY bounded 1000", bounded):answers "OK"
+ask("S3", "CLIENT CONSISTENCY " .. LEVEL, bounded):answers "OK"
 ask("S3", "CLIENT CONSISTENCY session", session):answers "OK"
 ask("S3", "GET x", bounded):answers "old"
 
@@ -20,7 +21,7 @@ picture { from = "here" }
 local lag = lose "S1 sends APPEND to S3"
 ask("S1", "SET x new", at_home):answers "OK"
 local token = ask("S1", "CLIENT TOKEN", at_home):answer()
-print "at the level bounded 1000"
+print("at the level " .. LEVEL)
 ask("S3", "GET x", bounded):answers "old"
 print "at the level session"
 ask("S3", "CLIENT TOKEN " .. token, session):answers "OK"

@@ -15,7 +15,7 @@ local function write_a(title)
     ask(1, "SET x a"):answers "OK"
 end
 
-write_a "concurrent: P3 reads b, a and P4 reads a, b"
+write_a "concurrent writes may be read in either order"
 delay("2 sends UPDATE to 4", "10ms")
 ask(2, "SET x b"):answers "OK"
 wait "3ms"
@@ -25,7 +25,7 @@ wait "20ms"
 ask(3, "GET x"):answers "a"
 ask(4, "GET x"):answers "b"
 
-write_a "P2 has read a: P3 cannot read b first"
+write_a "b follows a read of a, so nobody reads b first"
 wait "2ms"
 ask(2, "GET x"):answers "a"
 ask(2, "SET x b"):answers "OK"

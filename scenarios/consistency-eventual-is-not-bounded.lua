@@ -10,15 +10,16 @@ covers "REP-8"
 picture { hide = "YES,ACK", runs = { 1 } }
 
 group { protocol = "raft", nodes = 3, title = "S3 is cut off, and misses a write" }
+local LEVEL = "bounded 30"
 local writer, bounded, eventual = 0, 1, 2
 
 wait "S1 leads"
 ask("S1", "SET x old", writer):answers "OK"
-ask("S3", "CLIENT CONSISTENCY bounded 30", bounded):answers "OK"
+ask("S3", "CLIENT CONSISTENCY " .. LEVEL, bounded):answers "OK"
 ask("S3", "READONLY", eventual):answers "OK"
 
 picture { from = "here" }
-print "at the level bounded 30"
+print("at the level " .. LEVEL)
 ask("S3", "GET x", bounded):answers "old"
 cut { "S3" }
 ask("S1", "SET x new", writer):answers "OK"
@@ -43,7 +44,7 @@ ask("S3", "GET x", eventual):answers "new"
 group { protocol = "raft", nodes = 3 }
 wait "S1 leads"
 ask("S1", "SET x old", writer):answers "OK"
-ask("S3", "CLIENT CONSISTENCY bounded 30", bounded):answers "OK"
+ask("S3", "CLIENT CONSISTENCY " .. LEVEL, bounded):answers "OK"
 slow_link(1, 3, "1s", "60ms")
 local slow = ask("S3", "GET x", bounded)
 wait "10ms"

@@ -10,10 +10,11 @@ wait "S1 leads"
 wait "3s"
 local function web(node) return ask(node, "dns/tcp A web.service.lockstep") end
 ask("S1", 'NAME.PUT /skydns/lockstep/service/web/a {"host":"10.0.0.1"}'):answers "OK"
-ask("S1", 'NAME.PUT /skydns/lockstep/service/web/b {"host":"10.0.0.2"} 5'):answers "OK"
+local LEASE_S = 5
+ask("S1", 'NAME.PUT /skydns/lockstep/service/web/b {"host":"10.0.0.2"} ' .. LEASE_S):answers "OK"
 wait "200ms"
 picture { from = "here" }
-print "the record of 10.0.0.2 has a lease of 5 s"
+print(("the record of 10.0.0.2 has a lease of %d s"):format(LEASE_S))
 web("S3"):answers "10.0.0.1, 10.0.0.2"
 
 cut { 3 }

@@ -6,7 +6,8 @@ chapter "replication"
 covers "REP-7"
 picture { names = { "Q", "P" }, hide = "clients,timeouts,GET,FORWARD,DATA" }
 
-local function story(title, at_q, at_p)
+local function story(at_q, at_p, later)
+    local title = ("%d of %d requests come from P%s"):format(at_p, at_q + at_p, later or "")
     group { protocol = "dynamic-replication", nodes = 2, with = "drop=1 replicate=6", title = title }
     wait "100ms"
     ask(1, "SET x a"):answers "OK"
@@ -18,11 +19,11 @@ local function story(title, at_q, at_p)
     wait "2 has copies=[x:a]"
 end
 
-story("4 of 5 requests come from P", 1, 4)
+story(1, 4)
 wait "1 has copies=[]"
 expect("1 sends MIGRATE", 1)
 
-story("4 of 8 do, and then none", 4, 4)
+story(4, 4, ", then none")
 expect("1 sends REPLICATE", 1)
 for _ = 1, 12 do
     ask(1, "GET x"):answers "a"

@@ -17,7 +17,8 @@ crash(1)
 ask(2, "GET n", 5):answers "10"
 expect "S1 is down"
 
-local function one_lies(nodes, title)
+local function one_lies(nodes)
+    local title = nodes .. " copies, one answers wrongly"
     group { protocol = "raft", nodes = nodes, gateways = 1, vote = nodes, title = title }
     wait { "S2 has commit=1", nodes + 1 .. " is up" }
     ask(nodes + 1, "SET n 10"):answers "OK"
@@ -26,8 +27,8 @@ local function one_lies(nodes, title)
     return ask(nodes + 1, "INCR n")
 end
 
-local wrong = one_lies(2, "two copies, one answers wrongly")
+local wrong = one_lies(2)
 violates "TMR-1"
 local believed = wrong:answer()
 expect(type(believed) == "number" and believed ~= 11, "the wrong answer is believed")
-one_lies(3, "three copies, one answers wrongly"):answers "11"
+one_lies(3):answers "11"

@@ -4,7 +4,8 @@
 -- Keywords: security protocols
 scenario "the network is not secure: a sender's name is believed only with a proof"
 chapter "architecture"
-picture { hide = "PREPARE,COMMIT,executed,faults,REQUEST to S3,times" }
+picture { names = { "primary", "victim", "S3", "forger" }, rename = "PRE-PREPARE=number",
+    hide = "PREPARE,COMMIT,executed,faults,S3,REQUEST to victim,PRE-PREPARE to forger,times" }
 
 local function surplus(title, breaks)
     group { protocol = "pbft", nodes = 4, breaks = breaks, title = title }
@@ -20,7 +21,12 @@ local function surplus(title, breaks)
         ask("S2", "INCR n"):answers(tostring(granted))
     until count "S4 sends REQUEST" > 0
     wait "20ms"
-    return tonumber(ask("S3", "GET n"):answer()) - granted
+    picture { to = "here" }
+    local counter = tonumber(ask("S3", "GET n"):answer())
+    picture { from = "here" }
+    print(("the victim asked %d times; the counter is %d"):format(granted, counter))
+    picture { to = "here" }
+    return counter - granted
 end
 
 expect(surplus "with proofs" == 0, "the counter is what the client has made it")

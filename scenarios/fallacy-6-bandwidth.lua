@@ -17,9 +17,10 @@ end
 
 picture { from = "here" }
 expect(small_write_ms() < 30, "alone, a small write takes less than 30 ms")
-for i = 1, 5 do
-    ask("S1", "SET v" .. i .. " " .. string.rep("x", 240))
+local VALUES, BYTES = 5, 240
+for i = 1, VALUES do
+    ask("S1", "SET v" .. i .. " " .. string.rep("x", BYTES))
 end
-print "five values of 240 bytes are written"
-wait "S1 sends APPEND with records>240"
+print(("%d values of %d bytes are written"):format(VALUES, BYTES))
+wait("S1 sends APPEND with records>" .. BYTES)
 expect(small_write_ms() > 120, "behind two copies of 1,200 bytes it takes more than 120 ms")

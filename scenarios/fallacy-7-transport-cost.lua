@@ -6,6 +6,7 @@ chapter "architecture"
 picture { hide = "clients,executed" }
 
 local function cost(writes, ...)
+    print(writes == 1 and "one write" or writes .. " writes at once")
     local sentences, asked, sum = { ... }, {}, 0
     for _, sentence in ipairs(sentences) do
         sum = sum - count(sentence)
@@ -27,13 +28,10 @@ group { protocol = "raft", nodes = 4, title = "Raft" }
 wait "S4 has commit=1"
 ask("S1", "SET n 0"):answers "OK"
 picture { from = "here" }
-print "one write"
 expect(cost(1, "any sends APPEND with records>0") == 3, "one write is copied three times")
-print "twelve writes at once"
 expect(cost(12, "any sends APPEND with records>0") <= 6, "twelve at once are copied at most six times")
 
 group { protocol = "pbft", nodes = 4, title = "PBFT" }
 wait { "S1 starts", "S2 starts", "S3 starts", "S4 starts" }
 wait "20ms"
-print "one write"
 expect(cost(1, "any sends PRE_PREPARE", "any sends PREPARE", "any sends COMMIT") == 24, "one write takes 24 messages")

@@ -22,8 +22,9 @@ wait "S3 has commit=2"
 
 picture { from = "here" }
 never "S3 leads"
-print "the options of S3 now say that it is the only member"
-wrong_peers(3, { 3 })
+local MISLED, PEERS = 3, { 3 }
+print(("the options of S%d now list only S%s as members"):format(MISLED, table.concat(PEERS, ", S")))
+wrong_peers(MISLED, PEERS)
 cut { "S3" }
 crash("S3", "10ms")
 wait "S3 starts"

@@ -9,8 +9,9 @@ picture { hide = "clients", show = "decision" }
 
 group { protocol = "flooding", nodes = 4 }
 wait "250ms"
-delay("P1 sends PROPOSAL", "1s")
-print "what P1 sends takes a second: it has not come when the run ends"
+local SLOW, DELAY = "P1", "1s"
+delay(SLOW .. " sends PROPOSAL", DELAY)
+print(("what %s sends takes %s"):format(SLOW, DELAY))
 for i = 1, 4 do
     ask(i, "PROPOSE " .. i)
 end

@@ -34,4 +34,4 @@ expect("P6 sends DATA with kind=0 node=7", 5)
 expect("P6 sends DATA with kind=0 node=1", 0)
 local flushes = count("any sends DATA" .. FLUSH) - count("any sends DATA to P7" .. FLUSH)
 expect(flushes == 6 * 5, "each of the six sends five FLUSH messages")
-print "each of the six sends five FLUSH messages; only those from and to P6 are drawn"
+print(("the survivors send each other %d FLUSH messages; only those of P6 are drawn"):format(flushes))

@@ -19,6 +19,7 @@ never "any notes is notified with value=5"
 lose "any sends SOFT"
 lose "any sends HARD"
 crash("P2")
+wait "P2 crashes"
 wait "1600ms"
 expect("any notes is notified with value=1", 6)
 expect(count "any receives SOFT" + count "any receives HARD" == 0, "no notification has arrived")

@@ -23,7 +23,12 @@ end
 
 local timeouts = { "100ms", "100ms", "100ms" }
 
-group { protocol = "gossip", nodes = 3, with = "cleanup=2", elections = timeouts, title = "T_cleanup = 2 T_fail" }
+local function begin(cleanup, title)
+    title = title or ("T_cleanup = %d × T_fail"):format(cleanup)
+    group { protocol = "gossip", nodes = 3, with = "cleanup=" .. cleanup, elections = timeouts, title = title }
+end
+
+begin(2)
 late_news_of_a_crash()
 wait "P1 notes suspects with value=3"
 never "any notes adds"
@@ -32,14 +37,14 @@ expect "P1 has suspects=3 members=1,2,3"
 wait { "P1 has members=1,2", "P2 has members=1,2" }
 wait "1s"
 
-group { protocol = "gossip", nodes = 3, with = "cleanup=1", elections = timeouts, title = "T_cleanup = T_fail" }
+begin(1)
 late_news_of_a_crash()
 violates "GOS-2"
 wait "P1 notes forgets with value=3"
 wait "P1 receives GOSSIP from P2"
 wait "P1 notes adds with value=3"
 
-group { protocol = "gossip", nodes = 3, with = "cleanup=3", elections = timeouts, title = "a pause beyond T_cleanup" }
+begin(3, "a pause beyond T_cleanup")
 wait "300ms"
 wait("P1 receives GOSSIP from P3", 1)
 picture { from = "here" }

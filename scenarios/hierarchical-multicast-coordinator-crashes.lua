@@ -22,12 +22,13 @@ lose("1 sends DATA to 4", 1)
 ask(1, "PUBLISH news two"):answers "OK"
 wait "10ms"
 expect "1 has first1=2"
-local nodes, lines = { 1 }, {}
+local nodes, lines = { { 1 } }, {}
 for node = 2, 7 do
-    nodes[node] = { node, colour = node == 2 and "red" or nil }
+    nodes[node] = { node }
     lines[node - 1] = { tonumber(state(node).parent1), node }
+    nodes[lines[node - 1][1]].colour = "amber"
 end
-draw { title = "the tree before the crash", nodes = nodes, lines = lines }
+draw { title = "the tree before the crash", nodes = nodes, lines = lines, remarks = { "amber: a coordinator" } }
 crash(2)
 wait "1 notes takes for silent with value=2"
 wait "4 has delivered=2 parent1=1"

@@ -8,7 +8,7 @@ covers "AR-7"
 picture { names = { "client", "home agent", "P3", "P4" } }
 picture { hide = "faults,ARRIVED,BINDING_ACK,command MOVE,command SPOOF" }
 
-group { protocol = "home-agent", nodes = 4, with = "home=2 lifetime=0", title = "P4 forges an update" }
+group { protocol = "home-agent", nodes = 4, with = "home=2 lifetime=0", title = "a stranger forges an update" }
 wait "100ms"
 ask(2, "MOVE e 3"):answers "OK"
 wait "5ms"

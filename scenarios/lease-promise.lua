@@ -43,7 +43,7 @@ local function nothing() end
 
 for _, protocol in ipairs { "raft", "paxos" } do
     failover(protocol, "S2 keeps its promise", nothing, nothing)
-    failover(protocol, "S2 restarts", nothing, function()
+    failover(protocol, "a follower restarts", nothing, function()
         crash("S2", "10ms")
     end)
     failover(protocol, "answers are late", function()

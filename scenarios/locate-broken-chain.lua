@@ -20,9 +20,10 @@ local function story(title, fallback)
     ask(3, "MOVE e 4"):answers "OK"
     wait "10ms"
     picture { from = "here" }
-    local nodes, arrows = { 1, 2, { 3, colour = "red", note = "down" }, { 4, colour = "amber", note = "e" }, 5 }, {}
+    local nodes, arrows = { 1, 2, 3, 4, 5 }, {}
     for node = 1, 4 do
         local onward = tonumber(state(node).e:sub(2))
+        nodes[node] = state(node).e == "here" and { node, colour = "amber", note = "e" } or node
         arrows[#arrows + 1] = onward and { node, onward } or nil
     end
     crash(3)

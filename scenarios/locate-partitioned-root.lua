@@ -5,7 +5,11 @@ scenario "the root of a location service is partitioned by identifier"
 chapter "naming"
 covers "NM-7"
 
-local function story(title, roots, names)
+local function story(roots)
+    local title, names = roots == 1 and "one root" or "a root in " .. roots .. " parts", { "west", "east" }
+    for root = 1, roots do
+        table.insert(names, root, roots == 1 and "root" or "root " .. root)
+    end
     local west, east = roots + 1, roots + 2
     group { protocol = "hierarchical-location", nodes = east, with = "roots=" .. roots, title = title }
     picture { names = names, hide = "chart" }
@@ -29,8 +33,8 @@ local function story(title, roots, names)
     draw { title = title, circle = 12, nodes = nodes, messages = "LOOKUP" }
 end
 
-story("one root", 1, { "root", "west", "east" })
-story("a root in two parts: a and c, b and d", 2, { "root 1", "root 2", "west", "east" })
+story(1)
+story(2)
 expect "1 has a=P3 b=none c=P3 d=none"
 expect "2 has a=none b=P3 c=none d=P3"
 crash(1)

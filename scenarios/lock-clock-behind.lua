@@ -13,14 +13,15 @@ wait "100ms"
 for node = 1, 3 do
     crash(node)
 end
-clock_step(2, -3600 * 1000000000)
-wait "20s"
+local BEHIND, MINUTES, OUTAGE = 2, 60, "20s"
+clock_step(BEHIND, -MINUTES * 60 * 1000000000)
+wait(OUTAGE)
 restart(1)
 restart(2)
 wait "2 follows 1"
 
 picture { from = "here" }
-print "the clock of S2 is an hour behind, and all three were down for 20 s"
+print(("the clock of S%d is %d minutes behind, and all were down for %s"):format(BEHIND, MINUTES, OUTAGE))
 local old = ask(1, "LOCK.ACQUIRE account TTL 8000"):answer()
 local waiter = ask(2, "LOCK.ACQUIRE account TTL 8000 WAIT 0")
 restart(3)

@@ -21,7 +21,7 @@ local function late_write(guarded)
     picture { from = "here" }
     local old = ask(2, "LOCK.ACQUIRE account TTL 1000"):answer()
     ask(2, "GET balance"):answers "100"
-    print "the holder, at S2, pauses beyond its lease"
+    print "the holder pauses beyond its lease"
 
     local waiter = ask(3, "LOCK.ACQUIRE account TTL 1000 WAIT 0")
     wait "900ms"

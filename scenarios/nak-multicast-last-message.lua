@@ -3,10 +3,10 @@
 -- Steen, 2nd edition, 8.4.2). The window is 32 here.
 -- Disagrees with --break no-session: 3 sends NAK
 -- Disagrees with --break lost-untold: 3 notes lost
-scenario "a session shows that the last message is missing; what has left the buffer is said to be lost"
+scenario "NAKs alone: a SESSION reveals a lost last message, and a late NAK finds it gone"
 chapter "multicast"
 covers "MC-2"
-picture { show = "SESSION" }
+picture { show = "SESSION", names = { "sender" } }
 
 group { protocol = "nak-multicast", nodes = 3 }
 
@@ -23,8 +23,8 @@ for i = 1, 40 do
 end
 away:stop()
 picture { from = "here" }
-local kept = state(1).known1 - state(1).first1 + 1
-print(("P3 has missed %d more messages, of which the sender keeps %d"):format(away:count(), kept))
+print(("%d more messages were lost, and the sender keeps only m%d to m%d"):format(away:count(), state(1).first1,
+    state(1).known1))
 wait "3 notes lost with value=8"
 wait "3 has delivered=33 done1=41"
 expect("2 sends NAK", 0)

@@ -16,8 +16,9 @@ expect("any enters ABORT", 3)
 
 picture { from = "here" }
 crash("P3", "10ms")
+local reborn = wait("any starts").node
 wait "2s"
-print "anna has 100, but P3 has come back with empty books"
+print(("anna has her deposit, but P%d has come back with empty books"):format(reborn))
 never "P3 sends ASK"
 violates "AC1"
 ask("P1", "WITHDRAW anna 60"):answers "40"

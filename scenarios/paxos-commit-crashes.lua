@@ -4,8 +4,8 @@
 scenario "any member crashes at each step: the other two acceptors decide"
 chapter "commit"
 covers "DC-5"
-picture { runs = { 2, 4 } }
 
+local CHART = 4 -- the picture has a table of all steps, and the messages of this one
 local steps = {
     { "P1", "P1 enters coordinator: WAIT", total = "0" },
     { "P1", "P2 receives VOTE_REQUEST", lost = "P1 sends VOTE_REQUEST to P3", total = "0" },
@@ -24,7 +24,7 @@ local steps = {
     { "P3", "P3 enters COMMIT", total = "100" },
 }
 
-for _, step in ipairs(steps) do
+local function story(step)
     local victim, at = step[1], step[2]
     group { protocol = "paxos-commit", nodes = 3, clients = 5, title = victim .. " crashes when " .. at }
     wait "100ms"
@@ -47,5 +47,17 @@ for _, step in ipairs(steps) do
     restart(victim)
     wait "2s"
     ask(victim, "TOTAL"):answers(step.total)
+    local commits = tonumber(ask(victim, "TOTAL"):answer()) > 0
     ask(victim == "P2" and "P1" or "P2", "OPEN bert 7"):answers "OK"
+    local outcome = commits and { "commit", colour = "green" } or { "abort", colour = "red" }
+    return { victim, at .. (step.lost and " *" or ""), outcome }
 end
+
+local rows = {}
+for row, step in ipairs(steps) do
+    rows[row] = story(step)
+end
+
+story(steps[CHART] or steps[1])
+picture { runs = { #steps + 1 } }
+draw { head = { "who", "crashes when", "outcome" }, rows = rows, remarks = { "*: a message is lost too" } }

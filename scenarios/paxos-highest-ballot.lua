@@ -9,16 +9,18 @@ picture { show = "slots", hide = "HEARTBEAT,CANDIDATE,ACCEPTED,cuts,S3,S4" }
 
 group { protocol = "paxos", nodes = 5, elections = { "100ms", "1s", "1s", "1s", "250ms" } }
 wait "S1 leads with term=1"
-cut { "S1" } -- only S1 has the first value
-print "S1 is cut off"
+local function cut_off(member)
+    cut { member }
+    print(member .. " is cut off")
+end
+cut_off "S1" -- only S1 has the first value
 local one = ask("S1", "SET x one")
 wait "S1 has slots=[1:1.1] stored=2"
 crash("S1")
 local leader = wait("any leads with term>1").node
 one:is_lost()
 expect(leader == 5, "S5 is the second leader")
-cut { "S5" } -- and only S5 the second, in a higher ballot
-print "S5 is cut off"
+cut_off "S5" -- and only S5 the second, in a higher ballot
 local other = ask("S5", "SET x two")
 wait "S5 has slots=[1:2.5] written=3 stored=3"
 crash("S5")

@@ -18,10 +18,10 @@ for i = 1, 12 do
     ask("S2", "INCR n"):answers(tostring(i))
     if i == 3 then
         picture { from = "here" }
-        print "S4 is a traitor, and three requests are executed"
+        print(("S4 is a traitor, and %d requests are executed"):format(i))
     elseif i > 3 and not drawn and count "S4 sends REQUEST" > forged then
         drawn = true
-        print "the request that S4 has made in the name of S2 gets no number"
+        print "the request that S4 has made in another's name gets no number"
         picture { to = "here" }
     end
 end

@@ -10,6 +10,7 @@
 scenario "three phases order a request, though one of four replicas says nothing"
 chapter "agreement"
 covers "AG-9"
+picture { hide = "REQUEST" }
 
 group { protocol = "pbft", nodes = 4 }
 
@@ -22,6 +23,7 @@ local early = never "S2 sends COMMIT"
 local request = ask("S1", "SET x 1")
 wait "S1 sends REQUEST to S2"
 wait "S1 sends PRE_PREPARE to S3 with view=1 number=1"
+picture { names = { "S1 primary" } }
 wait "S2 sends PREPARE to S3 with view=1 number=1"
 wait "S2 receives PREPARE from S3 with number=1"
 early:stop()
@@ -34,6 +36,7 @@ hasty:stop()
 wait "S2 delivers with index=1"
 request:answers "OK"
 wait { "S2 has executed=1", "S3 has executed=1" }
+picture { to = "here" }
 
 -- Two of four are no quorum: what they order is not committed.
 crash("S3")

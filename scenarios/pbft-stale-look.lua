@@ -15,10 +15,11 @@ for _, other in ipairs { "R1", "R2", "R3" } do
     cut_link("R4", other, "100ms")
     cut_link(other, "R4", "100ms")
 end
-ask("G5", "SET x 1"):answers "OK"
+local WRITE = "SET x 1"
+ask("G5", WRITE):answers "OK"
 expect "S4 has executed=1"
 picture { from = "here" }
-print "S4 has missed SET x 1"
+print("S4 has missed " .. WRITE)
 answers("R3", "2s", 1000, 20) -- of this lie, 0 for 1
 slow_link("R1", "G5", "2s", "20ms")
 slow_link("R2", "G5", "2s", "20ms")

@@ -12,7 +12,7 @@ for round = 1, 20 do
     if round == 20 then
         picture { from = "here" }
         local lost = count "P2 sends HEARTBEAT to P1" - count "P1 receives HEARTBEAT from P2"
-        print("every third heartbeat of P2 to P1 is lost, " .. lost .. " of them so far")
+        print(("%d of %d heartbeats of P2 to P1 were lost so far"):format(lost, count "P2 sends HEARTBEAT to P1"))
     end
     wait("P1 receives HEARTBEAT from P2", 2)
     lose("P2 sends HEARTBEAT to P1", 1)

@@ -14,11 +14,14 @@ picture { hide = "PING from P2,PONG from P1" }
 group { protocol = "ping", nodes = 2, elections = { "100ms", "100ms" } }
 
 wait "75ms"
-local late = delay("P2 sends PONG", "40ms")
+local function slow_down(ms)
+    print(("answers take %d ms"):format(ms))
+    return delay("P2 sends PONG", ms .. "ms")
+end
+local late = slow_down(40)
 local sent_ns, took_ns = 0, 0
 when("P2 sends PONG", function(seen) sent_ns = seen.at_ns end)
 when("P1 receives PONG", function(seen) took_ns = seen.at_ns - sent_ns end)
-print "answers take 40 ms"
 wait "125ms"
 picture { to = "here" }
 wait "375ms"
@@ -27,7 +30,6 @@ expect("any notes suspects", 0)
 late:stop()
 
 picture { from = "here" }
-print "answers take 160 ms"
-delay("P2 sends PONG", "160ms")
+slow_down(160)
 violates "FD-A"
 wait("P1 notes suspects with value=2", "250ms")

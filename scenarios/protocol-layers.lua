@@ -17,7 +17,8 @@ picture { layers = {
     "physical|(not simulated)",
 } }
 
-group { protocol = "sockets", nodes = 2, with = "segment=4", title = "a segment holds four bytes" }
+local BYTES = 4
+group { protocol = "sockets", nodes = 2, with = "segment=" .. BYTES, title = "a segment holds " .. BYTES .. " bytes" }
 wait "100ms"
 ask(2, "LISTEN"):answers "OK"
 ask(1, "CONNECT 2"):answers "OK"

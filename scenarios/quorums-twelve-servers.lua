@@ -54,4 +54,4 @@ picture { hide = "timeouts,QUERY,HAVE,INSTALLED,times" }
 local write = ask(1, "SET x b")
 wait "20ms"
 write:is_open()
-print "P2 reads alone, but the write waits for P12"
+print "one server is enough to read, but the write waits for the one that is down"

@@ -32,5 +32,5 @@ end
 
 leaderless:stop()
 picture { from = "here" }
-print "after ten such terms, the timeouts are left to chance"
+print(("after %d such terms, the timeouts are left to chance"):format(state(1).term))
 expect(state(wait("any leads").node).term > 10, "a later term has a leader")

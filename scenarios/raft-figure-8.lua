@@ -26,7 +26,7 @@ local function entry_2_on_a_majority(title, breaks)
     wait "S1 leads with term=1"
     wait { "S2 has commit=1", "S5 has commit=1" }
     picture { from = "here" }
-    print "(a) entry 2 of term 1 reaches S2 alone; a log shows index.term"
+    print "(a) entry 2 of term 1 reaches S2 alone"
     cut { "S1", "S2" }
     ask("S1", "SET x 1")
     wait "S2 has log=[1.1,2.1]"

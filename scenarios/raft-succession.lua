@@ -15,11 +15,12 @@ wait "500ms"
 ask("S4", "INCR n"):answers "2"
 
 picture { from = "here" }
-print "S4 has a copy of the state; S1, S2 and S3 agree to stop"
-members({ 2, 3, 4 }, 4)
+local NEXT = { 2, 3, 4 }
+print "S4 has a copy of the state; the old members agree to stop"
+members(NEXT, 4)
 local meanwhile = ask("S2", "INCR n")
 wait "S4 sends VOTE with term=1"
-print "the old group has stopped, and S2, S3 and S4 are its successor"
+print(("the old group has stopped, and S%s are its successor"):format(table.concat(NEXT, ", S")))
 wait "S4 leads with term=1"
 crash("S1")
 meanwhile:answers "3"

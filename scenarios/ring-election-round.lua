@@ -15,6 +15,5 @@ wait "P4 sends ELECTION to 1 with node=4"
 wait "P4 receives ELECTION from 3 with node=4"
 wait "P4 receives ELECTED from 3"
 expect(count "any sends ELECTED" - before == 4, "each has passed the result on once")
-local nodes = { 1, 2, 3, 4, { 5, colour = "red", note = "crashed" } }
-draw { title = "the result goes round", ring = 5, nodes = nodes, messages = "ELECTED" }
+draw { title = "the result goes round", ring = 5, nodes = { 1, 2, 3, 4, 5 }, messages = "ELECTED" }
 ask("P2", "PUBLISH jobs first"):answers "OK"

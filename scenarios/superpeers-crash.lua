@@ -12,10 +12,10 @@ local function show(title)
     local nodes, lines = {}, {}
     for node = 1, 6 do
         local superpeer = state(node) and tonumber(state(node).superpeer)
-        nodes[node] = { node, colour = not superpeer and "red" or superpeer == node and "amber" or nil }
+        nodes[node] = { node, colour = superpeer == node and "amber" or nil }
         lines[#lines + 1] = superpeer and superpeer ~= node and { superpeer, node } or nil
     end
-    local legend = "amber: a superpeer; red: crashed"
+    local legend = "amber: a superpeer"
     draw { title = title, nodes = nodes, lines = lines, messages = "LOOKUP,GET,ANSWER", remarks = { legend } }
 end
 
@@ -32,4 +32,4 @@ show "a search"
 crash(2)
 wait("3 has superpeer=3 peers=1 indexed=1", "2s")
 ask(4, "GET song"):answers "7"
-show "P2 has crashed"
+show "after the crash"

@@ -3,7 +3,7 @@
 scenario "a newcomer pings one member, and the news rides on pings"
 chapter "detectors"
 covers "FD-6 GRP-3"
-picture { hide = "timeouts", show = "PING,ACK" }
+picture { hide = "timeouts", show = "news" }
 
 group { protocol = "swim", nodes = 4, with = "founders=1" }
 

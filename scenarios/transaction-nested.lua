@@ -39,7 +39,7 @@ local function book(title)
     picture { from = "here" }
     say("TX.BEGIN", "OK")
     say("DECR seats", "4")
-    print "a child: the Ritz is full"
+    print "a child: the Ritz"
     say("TX.BEGIN", "OK")
     say("DECR ritz", "-1")
     say("TX.ABORT", "OK")

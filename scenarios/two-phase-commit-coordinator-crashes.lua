@@ -6,8 +6,9 @@
 scenario "the coordinator crashes at each step: its log decides, and only those who are all READY wait for it"
 chapter "commit"
 covers "DC-2"
-picture { runs = { 3, 9 }, hide = "DECISION_REQUEST from P1,UNDECIDED to P1" }
+picture { hide = "DECISION_REQUEST from P1,UNDECIDED to P1" }
 
+local CHART = 3 -- the picture has a table of all steps, and the messages of this one
 local steps = {
     { at = "P1 enters coordinator: WAIT", total = "0" },
     { at = "P2 receives VOTE_REQUEST", lost = "P1 sends VOTE_REQUEST to P3", total = "0" },
@@ -33,6 +34,7 @@ local function story(protocol, step)
     crash("P1")
 
     wait "3s"
+    local blocked = state(2).blocked or state(3).blocked
     for node = 2, 3 do
         expect((state(node).blocked ~= nil) == (step.blocked == true), "blocked, or not, after: " .. step.at)
     end
@@ -43,13 +45,22 @@ local function story(protocol, step)
     for node = 1, 3 do
         ask(node, "TOTAL"):answers(step.total)
     end
+    local outcome = tonumber(ask("P1", "TOTAL"):answer()) > 0 and "commit" or "abort"
     ask("P1", "OPEN bert 7"):answers "OK"
+    return { (blocked and "blocked, " or "") .. outcome, colour = blocked and "amber" or "green" }
 end
 
-for _, protocol in ipairs { "two-phase-commit", "presumed-abort", "presumed-commit" } do
-    for _, step in ipairs(steps) do
+local rows, runs = {}, 0
+for column, protocol in ipairs { "two-phase-commit", "presumed-abort", "presumed-commit" } do
+    for row, step in ipairs(steps) do
+        rows[row] = rows[row] or { step.at .. (step.lost and " *" or "") }
         if not (step.acknowledged and protocol == "presumed-commit") then
-            story(protocol, step)
+            rows[row][column + 1], runs = story(protocol, step), runs + 1
         end
     end
 end
+
+story("two-phase-commit", steps[CHART] or steps[1])
+picture { runs = { runs + 1 } }
+draw { head = { "the crash comes when", "plain", "presumed abort", "presumed commit" }, rows = rows,
+    remarks = { "*: a message is lost too; blocked: until the restart" } }

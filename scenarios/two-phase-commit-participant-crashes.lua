@@ -5,8 +5,8 @@
 scenario "a participant crashes at each step: it aborts the transaction before READY is stored, and follows it after"
 chapter "commit"
 covers "DC-2"
-picture { runs = { 3, 5 } }
 
+local CHART = 5 -- the picture has a table of all steps, and the messages of this one
 local steps = {
     { at = "P1 enters coordinator: WAIT", total = "0" },
     { at = "P2 receives VOTE_REQUEST", total = "0" },
@@ -41,13 +41,22 @@ local function story(protocol, step)
     for node = 1, 3 do
         ask(node, "TOTAL"):answers(step.total)
     end
+    local commits = tonumber(ask("P2", "TOTAL"):answer()) > 0
     ask("P2", "OPEN bert 7"):answers "OK"
+    return commits and { "commit", colour = "green" } or { "abort", colour = "red" }
 end
 
-for _, protocol in ipairs { "two-phase-commit", "presumed-abort", "presumed-commit" } do
-    for _, step in ipairs(steps) do
+local rows, runs = {}, 0
+for column, protocol in ipairs { "two-phase-commit", "presumed-abort", "presumed-commit" } do
+    for row, step in ipairs(steps) do
+        rows[row] = rows[row] or { step.at .. (step.lost and " *" or "") }
         if not (step.acknowledged and protocol == "presumed-commit") then
-            story(protocol, step)
+            rows[row][column + 1], runs = story(protocol, step), runs + 1
         end
     end
 end
+
+story("two-phase-commit", steps[CHART] or steps[1])
+picture { runs = { runs + 1 } }
+draw { head = { "the crash comes when", "plain", "pr. abort", "pr. commit" }, rows = rows,
+    remarks = { "*: a message is lost too; pr.: presumed" } }

@@ -216,7 +216,7 @@ def check_lessons(roots):
     for name, points in {"multicast-causal": ["m1 [1,0,0]", "holds back m2", "delivers m1, m2", "view {1,2,3}"],
                          "virtual-synchrony-sender-crashes": ["view {1,2,4}"],
                          "two-phase-commit-blocks": ["WAIT", "READY", "blocked", "before it has decided"],
-                         "byzantine-three-generals": ["P3 lies: VALUE", "member 1 heard"],
+                         "byzantine-three-generals": ["P3 lies: VALUE", "result, by majority   1 ? ?"],
                          "transaction-coordinator-dies": ["PREPARE ", "PREPARED", "DECIDE", "COMMITTED", "ABORTED"],
                          "pbft-equivocating-primary": ["lies: PRE-PREPARE 2"],
                          "pbft-decided-is-kept": ["lies: PRE-PREPARE 2 null"],
@@ -227,20 +227,23 @@ def check_lessons(roots):
                          "tmr-circuit": ["11 D1 11 D1 11 D1 V1 stuck V1 V1 1 D2 23 D2 23 D2", "the answer 47",
                                          "V1 stuck 1 D2 1 D2 1 D2 V2 3 D3", "the answer 3"],
                          "paxos-ladder-when-to-execute": ["ACCEPT 2: x=new", "LEARN 2", "ACCEPT b=1"],
-                         "call-normal-case": ["02 00 00 00 00 00 00 00", "61 64 64"],
+                         "call-normal-case": ["LOCATE", "01 00 00 00", "16777216", "61 64 64"],
                          "conits-figure": ["numerical deviation (1, 5)", "numerical deviation (3, 6)"],
-                         "byzantine-four-generals": ["P3 lies: VALUE 1", "P3 lies: VALUE 0", "P2 heard 1 2 0 4"],
+                         "byzantine-four-generals": ["P3 lies: VALUE 2", "P3 lies: VALUE 4", "1 2 ? 4   1 2 ? 4"],
+                         "conits-bounds": ["A: ADD x 3 6 pushes", "B: GET x 2 pulls first", "51 pulls first"],
+                         "chandy-lamport-tokens": ["so it is in its channel", "the snapshot has 6 tokens"],
+                         "nak-multicast-last-message": ["delivers m10\u2013m41"],
+                         "swim-join": ["ACK + news of P1,P2,P4"],
                          "tmr-two-liars": ["REPLY 11", "REPLY 14"],
                          "clock-drift": ["its clock runs 1 % slow", "settings: rho="],
                          "fallacy-3-homogeneous": ["its clock jumps 24 h ahead"],
                          "locate-hierarchy": ["P1 root e: P3", "1\u20134: LOOKUP e", "e: P2+P3"],
                          "name-graph": ["steen", "secret", "/home/steen"],
-                         "raft-figure-8": ["S3 1.1 2.1 S4 1.1 S5, down 1.1 2.2", "S5 leads 1.1 2.2 3.4"]}.items():
+                         "raft-figure-8": ["S3 1.1\u2713 2.1 S4", "S5 leads 1.1\u2713 2.2\u2713 3.4\u2713"]}.items():
         for point in points:
             check(point in words[name], f"{name} does not show '{point}'")
     for name, text in words.items():
         check(not re.search(r"\d{10}", text), f"{name} shows a huge number")
-    check("P3 garbles VECTOR: instance=" in words["byzantine-three-generals"], "a true vector is called a lie")
     check("LEADER" not in words["call-idempotent"], "a lone server is drawn as a leader")
     check("ACK 1" not in words["raft-leader-crash-before-replication"], "the answer to a heartbeat is drawn")
     check(not groups_of(roots["pbft-three-replicas"], "message lost"), "what a lie replaces is drawn as lost")
@@ -317,6 +320,10 @@ def check_scenarios(folder):
         check(runs == 1 or len(texts_of(root, "heading")) >= runs - 1, f"{name}: runs lack headings")
     check_lessons(roots)
     check_slides(roots)
+    with open(os.path.join(SOURCE, "scenarios", "byzantine-three-generals.lua"), "rb") as file:
+        garbling = file.read().replace(b"SCRIPT = 3", b"SCRIPT = 1")
+    check("P3 garbles VECTOR: instance=" in words_of(scenario(folder, "/dev/stdin", input_bytes=garbling)[0]),
+          "a true vector is called a lie")
     every = words_of(scenario(folder, "paxos-late-accept", "--from", "0")[0])
     check("BEAT_ACK" in every and "BEAT_ACK" not in words_of(roots["paxos-late-accept"]), "--from hides heartbeats")
 

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "contract/text.h"
 #include "lab/cli/cli.h"
 #include "lab/cli/scenario_commands.h"
 #include "lab/measure/plot.h"
@@ -17,7 +18,7 @@ struct drawing {
     struct pictures *pictures;
     uint32_t run;
     struct scenario_commands commands;
-    char title[sizeof((struct scenario_report *)NULL)->title];
+    char title[TRACE_TEXT_MAX];
     struct scenario_drawn *out;
 };
 
@@ -111,7 +112,7 @@ static int draw_commands(struct drawing *drawing)
     bool written = text != NULL && fclose(text) == 0 && file != NULL;
     if (written && sketch->count > 0)
         sketch_write_svg(sketch, span_string(drawing->title), file);
-    else if (written && drawing->commands.plot != NULL)
+    else if (written && drawing->commands.plot != NULL && drawing->out->report.verdict == SCENARIO_AGREES)
         plot_write_under(drawing->title, drawing->commands.plot, file);
     else if (written)
         diagram_write_lines(drawing->title, lines, file);
@@ -124,15 +125,36 @@ static int draw_commands(struct drawing *drawing)
     return CLI_FAILED;
 }
 
+/* A script's title says what it expects, so it stands only above a run that agrees. Else the title says what went
+ * wrong; but not what was seen instead, where a trace shows that. */
+static void find_title(struct drawing *drawing, const struct scenario_report *report)
+{
+    const char *path = drawing->options.path, *slash = strrchr(path, '/'), *name = slash != NULL ? slash + 1 : path;
+    const char *const *breaks = drawing->options.breaks;
+    struct text title = text_begin(drawing->title, sizeof drawing->title);
+    if (report->verdict != SCENARIO_AGREES) {
+        const char *sentence = report->sentence, *saw = report->runs > 0 ? strstr(sentence, "; saw: ") : nullptr;
+        text_add(&title, report->verdict == SCENARIO_ERROR ? "the script stops with an error: "
+                                                           : "the run disagrees with its script: ");
+        text_add_bytes(&title, sentence, saw != nullptr ? (size_t)(saw - sentence) : strlen(sentence));
+        return;
+    }
+    if (report->title[0] != '\0')
+        text_add(&title, report->title);
+    else
+        text_add_bytes(&title, name, strcspn(name, "."));
+    for (size_t i = 0; report->runs > 0 && breaks != NULL && breaks[i] != NULL; i++) {
+        text_add(&title, i == 0 ? " (broken on purpose: " : ", ");
+        text_add(&title, breaks[i]);
+        text_add(&title, breaks[i + 1] == NULL ? ")" : "");
+    }
+}
+
 static int draw(struct drawing *drawing)
 {
     struct scenario_report report;
-    const char *path = drawing->options.path, *slash = strrchr(path, '/'), *name = slash != NULL ? slash + 1 : path;
     rehearse(drawing->options, &report);
-    if (report.title[0] != '\0')
-        memcpy(drawing->title, report.title, sizeof drawing->title);
-    else
-        snprintf(drawing->title, sizeof drawing->title, "%.*s", (int)strcspn(name, "."), name);
+    find_title(drawing, &report);
     return report.runs == 0 && report.commands + report.drawings > 0 ? draw_commands(drawing)
                                                                      : draw_runs(drawing, &report);
 }

@@ -3,7 +3,7 @@
 
 #include "trace/diagram/diagram_internal.h"
 
-enum { DOT = 4, CLEARANCE = 10, LOST_SHORT = 20, AGAIN_SAG = 16 };
+enum { DOT = 4, CLEARANCE = 10, LOST_SHORT = 20, SAG = 16, COLOUR_OF_DATA = 0, COLOUR_IN_CHANNEL = 1 };
 
 /* ---- where they run ---- */
 
@@ -65,8 +65,7 @@ static void bend(const struct diagram *diagram, struct diagram_curve *at, bool w
     for (size_t i = 0; i < sizeof parts / sizeof parts[0] && (most < CLEARANCE || fewest > 0); i++) {
         tried.control = at->y1 + parts[i] * (at->y2 - at->y1);
         double room = clearance(diagram, &tried);
-        if (diagram->trace->arrows[at->arrow].fate == TRACE_RECEIVED_AGAIN) /* else it would lie on the first */
-            tried.control += AGAIN_SAG;
+        tried.control += at->sag;
         uint32_t crossed = words && room >= most ? diagram_count_crossed(diagram, &tried) : 0;
         if (room > most || (room >= most && crossed < fewest)) {
             most = room;
@@ -98,6 +97,41 @@ bool diagram_reserve_curves(struct diagram *diagram)
     return diagram->curves != NULL;
 }
 
+static uint32_t colour_of(struct diagram *diagram, uint32_t a)
+{
+    const struct trace *trace = diagram->trace;
+    const struct trace_arrow *arrow = &trace->arrows[a];
+    const struct trace_deed *deed = &trace->deeds[arrow->deed];
+    struct words label = {.length = 0};
+    if ((diagram->story.arrows[a] & ARROW_LIE) != 0 ||
+        (arrow->receive_item != TRACE_NONE && trace->items[arrow->receive_item].key != deed->key))
+        return DIAGRAM_COLOUR_OF_LIES;
+    if (diagram_crosses_cut(diagram, arrow))
+        return COLOUR_IN_CHANNEL;
+    diagram_label(diagram, deed->name, deed->text, false, &label);
+    return diagram_colour(diagram->story.told ? words_span(&label) : trace_text(trace, deed->name));
+}
+
+/* An arrow would hide those with the same ends, so each colour takes a way of its own. So does a duplicate, and a
+ * message that a snapshot counts. */
+static double find_sag(struct diagram *diagram, const struct diagram_curve *at)
+{
+    double sag = 0;
+    if (diagram->trace->arrows[at->arrow].fate == TRACE_RECEIVED_AGAIN)
+        return SAG;
+    for (const struct diagram_curve *other = diagram->curves; diagram->story.told && other < at; other++) {
+        double apart = fabs(other->x1 - at->x1) + fabs(other->y1 - at->y1) + fabs(other->x2 - at->x2) +
+                       fabs(other->y2 - at->y2);
+        if (other->arrow == TRACE_NONE || apart >= 1)
+            continue;
+        if (colour_of(diagram, other->arrow) == colour_of(diagram, at->arrow) &&
+            !diagram_crosses_cut(diagram, &diagram->trace->arrows[at->arrow]))
+            return other->sag;
+        sag = fmax(sag, other->sag + SAG);
+    }
+    return sag;
+}
+
 void diagram_route_arrows(struct diagram *diagram)
 {
     for (uint32_t a = 0; a < diagram->trace->arrow_count; a++) {
@@ -105,6 +139,7 @@ void diagram_route_arrows(struct diagram *diagram)
             continue;
         struct diagram_curve *at = &diagram->curves[diagram->curve_count++];
         *at = curve_of(diagram, a);
+        at->sag = find_sag(diagram, at);
         bend(diagram, at, false);
     }
 }
@@ -158,14 +193,13 @@ static void draw_arrow(struct diagram *diagram, struct diagram_curve at)
     const struct trace *trace = diagram->trace;
     const struct trace_arrow *arrow = &trace->arrows[at.arrow];
     const struct trace_deed *deed = &trace->deeds[arrow->deed];
-    struct words label = {.length = 0};
-    diagram_label(diagram, deed->name, deed->text, false, &label);
-    uint32_t colour = diagram_colour(diagram->story.told ? words_span(&label) : trace_text(trace, deed->name));
-    if ((diagram->story.arrows[arrow - trace->arrows] & ARROW_LIE) != 0)
-        colour = DIAGRAM_COLOUR_OF_LIES;
+    uint32_t colour = colour_of(diagram, at.arrow);
+    bool in_channel = diagram_crosses_cut(diagram, arrow);
     enum trace_fate fate = fate_of(diagram, arrow);
     diagram->signs |= fate == TRACE_LOST ? 1u << SIGN_LOST : fate == TRACE_RECEIVED_AGAIN ? 1u << SIGN_AGAIN : 0;
-    fprintf(diagram->out, "<g class=\"message%s\"><title>", fates[fate]);
+    diagram->signs |= in_channel ? 1u << SIGN_IN_CHANNEL : 0;
+    bool beside_the_point = (diagram->signs >> SIGN_SNAPSHOT & 1) != 0 && colour == COLOUR_OF_DATA;
+    fprintf(diagram->out, "<g class=\"message%s\"%s><title>", fates[fate], beside_the_point ? " opacity=\".35\"" : "");
     diagram_text(diagram->out, trace_text(trace, deed->name));
     fputc(' ', diagram->out);
     diagram_text(diagram->out, trace_text(trace, deed->text));
@@ -175,8 +209,8 @@ static void draw_arrow(struct diagram *diagram, struct diagram_curve at)
         draw_self(diagram->out, &at, colour);
     else {
         struct diagram_curve end = {.x1 = (at.x1 + at.x2) / 2, .y1 = at.control, .x2 = at.x2, .y2 = at.y2};
-        fprintf(diagram->out, "<path class=\"arrow m%u\" d=\"M%.1f %.1fQ%.1f %.1f %.1f %.1f\"/>", colour, at.x1, at.y1,
-                end.x1, end.y1, at.x2, at.y2);
+        fprintf(diagram->out, "<path class=\"%s m%u\" d=\"M%.1f %.1fQ%.1f %.1f %.1f %.1f\"/>",
+                in_channel ? "hop" : "arrow", colour, at.x1, at.y1, end.x1, end.y1, at.x2, at.y2);
         if (fate == TRACE_LOST)
             draw_cross(diagram->out, at.x2, at.y2);
         else

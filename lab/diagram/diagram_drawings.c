@@ -66,15 +66,34 @@ static void add_hops(struct diagram *run, struct sketch *sketch, struct span lis
         sketch_remark(sketch, "later messages left out: %u", hops - HOPS_MAX);
 }
 
+static bool is_down(const struct trace *trace, uint32_t node, uint32_t item)
+{
+    for (const struct trace_span *span = trace->spans; span < trace->spans + trace->span_count; span++)
+        if (span->kind == TRACE_DOWN && span->node == node && span->item_first < item && item < span->item_last)
+            return true;
+    return false;
+}
+
+/* A node that stands for a member, as that is at this item. */
+static void add_member(struct diagram *run, struct sketch *sketch, struct sketch_item node, uint32_t item)
+{
+    struct words name = {.length = 0};
+    bool down = is_down(run->trace, node.b, item);
+    if (node.text[0] == '\0')
+        diagram_add_member(run, node.b, &name);
+    node.tone = down ? SKETCH_RED : node.tone;
+    sketch_add(sketch, node, "%s%s%s", node.text, name.text, down ? ", down" : "");
+}
+
 void diagram_add_drawings(struct diagram *run, struct sketch *sketch)
 {
     const struct trace *trace = run->trace;
     uint32_t since = 0; /* the last drawing with messages */
     diagram_add_logs(run, sketch);
+    diagram_add_vectors(run, sketch);
     for (uint32_t i = 0; run->story.told && i < trace->item_count; i++) {
         struct span line;
         struct sketch_item item;
-        struct words name = {.length = 0};
         if (!diagram_is_direction(trace, &trace->items[i], "draw", &line) || !sketch_parse_item(line, &item))
             continue;
         if (item.kind == SKETCH_MESSAGES) {
@@ -82,8 +101,9 @@ void diagram_add_drawings(struct diagram *run, struct sketch *sketch)
             since = i;
             continue;
         }
-        if (item.kind == SKETCH_NODE && item.b != 0 && item.text[0] == '\0')
-            diagram_add_member(run, item.b, &name);
-        sketch_add(sketch, item, "%s%s", item.text, name.text);
+        if (item.kind == SKETCH_NODE && item.b != 0)
+            add_member(run, sketch, item, i);
+        else
+            sketch_add(sketch, item, "%s", item.text);
     }
 }

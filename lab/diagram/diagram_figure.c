@@ -18,6 +18,37 @@ struct point {
     double x, y;
 };
 
+/* A figure that is being drawn. */
+struct figure {
+    FILE *out;
+    const struct diagram *runs;
+    uint32_t count;
+    bool pale; /* some of it is */
+};
+
+static bool has_deed(const struct trace *trace, const struct trace_item *step, const char *name, const char *state)
+{
+    const struct trace_deed *first = trace->deeds + step->deed_first;
+    for (const struct trace_deed *deed = first; deed < first + step->deed_count; deed++)
+        if (span_equal(trace_text(trace, deed->name), span_string(name)) &&
+            (state == nullptr ||
+             span_equal(diagram_field(trace_text(trace, deed->text), span_string("state")), span_string(state))))
+            return true;
+    return false;
+}
+
+/* Opens a group, which is pale unless a step of some run is an example of `what`. */
+static void begin_part(struct figure *figure, const void *what,
+                       bool (*is_example)(const struct trace *, const struct trace_item *, const void *))
+{
+    bool seen = false;
+    for (const struct diagram *run = figure->runs; run < figure->runs + figure->count; run++)
+        for (uint32_t i = 0; i < run->trace->item_count && !seen; i++)
+            seen = run->trace->items[i].deed_count > 0 && is_example(run->trace, &run->trace->items[i], what);
+    figure->pale |= !seen;
+    fputs(seen ? "<g>" : "<g class=\"unseen\" opacity=\".3\">", figure->out);
+}
+
 static void draw_state(FILE *out, struct point at, const char *name)
 {
     uint32_t colour = diagram_colour(span_string(name));
@@ -83,8 +114,14 @@ static void draw_move(FILE *out, const struct point *places, const struct commit
     draw_label(out, label, move);
 }
 
-static double draw_machine(FILE *out, const struct commit_machine *machine, double left, double top)
+static bool makes_move(const struct trace *trace, const struct trace_item *step, const void *move)
 {
+    return has_deed(trace, step, ((const struct commit_move *)move)->note, nullptr);
+}
+
+static double draw_machine(struct figure *figure, const struct commit_machine *machine, double left, double top)
+{
+    FILE *out = figure->out;
     struct point places[MACHINE_PREABORT + 1] = {0};
     uint32_t used = 0;
     double y = top + HEAD_HEIGHT - LEVEL_HEIGHT;
@@ -97,42 +134,57 @@ static double draw_machine(FILE *out, const struct commit_machine *machine, doub
     fprintf(out, "<text class=\"heading\" x=\"%.0f\" y=\"%.0f\">%s</text>\n", left, top + 16,
             machine->coordinates ? "the coordinator" : "a participant");
     for (const struct commit_move *move = machine->moves; move->note != NULL; move++)
-        if (move->cause[0] != '\0')
+        if (move->cause[0] != '\0') {
+            begin_part(figure, move, makes_move);
             draw_move(out, places, move, left);
+            fputs("</g>\n", out);
+        }
     for (unsigned state = MACHINE_INIT; state <= MACHINE_ABORT; state++)
         if ((used >> state & 1) != 0)
             draw_state(out, places[state], commit_state_name((uint8_t)state, machine->coordinates));
     return y + HALF_HEIGHT;
 }
 
-static double draw_legend(FILE *out, double top, const char *words)
+static double draw_legend(const struct figure *figure, double top, const char *words)
 {
-    fprintf(out, "<text class=\"dim\" x=\"%d\" y=\"%.0f\">%s</text>\n", EDGE, top + 32, words);
+    fprintf(figure->out, "<text class=\"dim\" x=\"%d\" y=\"%.0f\">%s%s</text>\n", EDGE, top + 32, words,
+            figure->pale ? "; pale: in no run" : "");
     return top + 46;
 }
 
-static double draw_roles(FILE *out, const struct commit_roles *roles, double top, const char *legend)
+static double draw_roles(struct figure *figure, const struct commit_roles *roles, double top, const char *legend)
 {
-    double bottom = draw_machine(out, &roles->coordinator, EDGE, top);
-    return draw_legend(out, fmax(bottom, draw_machine(out, &roles->participant, EDGE + PANEL_WIDTH, top)), legend);
+    double bottom = draw_machine(figure, &roles->coordinator, EDGE, top);
+    return draw_legend(figure, fmax(bottom, draw_machine(figure, &roles->participant, EDGE + PANEL_WIDTH, top)),
+                       legend);
 }
 
 #define LEGEND "above a line: what happens; below it: what the member sends"
 
-static double draw_two_phases(FILE *out, double top)
+static double draw_two_phases(FILE *out, double top, const struct diagram *runs, uint32_t count)
 {
-    return draw_roles(out, &two_phase_roles, top, LEGEND);
+    return draw_roles(&(struct figure){out, runs, count, false}, &two_phase_roles, top, LEGEND);
 }
 
-static double draw_three_phases(FILE *out, double top)
+static double draw_three_phases(FILE *out, double top, const struct diagram *runs, uint32_t count)
 {
-    return draw_roles(out, &three_phase_roles, top, LEGEND "; dashed: only after a crash or a lost message");
+    return draw_roles(&(struct figure){out, runs, count, false}, &three_phase_roles, top,
+                      LEGEND "; dashed: only after a crash or a lost message");
 }
 
 /* ---- cooperative termination ---- */
 
-static double draw_termination(FILE *out, double top)
+static bool follows_advice(const struct trace *trace, const struct trace_item *step, const void *advice)
 {
+    static const char *const told[] = {[MACHINE_READY] = "1", [MACHINE_COMMIT] = "2", [MACHINE_ABORT] = "3"};
+    const struct commit_advice *row = advice;
+    return has_deed(trace, step, "DECISION", told[row->answers]) &&
+           has_deed(trace, step, "INIT -> ABORT", nullptr) == (row->found == MACHINE_INIT);
+}
+
+static double draw_termination(FILE *out, double top, const struct diagram *runs, uint32_t count)
+{
+    struct figure figure = {out, runs, count, false};
     static const char *const heads[] = {"the state of Q", "what Q does", "what P does, which is READY"};
     static const int columns[] = {EDGE, 200, 600};
     for (size_t i = 0; i < 3; i++)
@@ -142,6 +194,7 @@ static double draw_termination(FILE *out, double top)
         double y = top + ROW_HEIGHT / 2.0;
         bool decides = row->becomes != MACHINE_READY;
         fprintf(out, "<path class=\"rule\" d=\"M%d %.0fH%d\"/>\n", EDGE, top, TABLE_WIDTH - EDGE);
+        begin_part(&figure, row, follows_advice);
         draw_state(out, (struct point){EDGE + HALF_WIDTH, y}, commit_state_name(row->found, false));
         fprintf(out, "<text x=\"%d\" y=\"%.0f\">%s %s%s</text>\n", columns[1], y + 5,
                 row->answers == row->found ? "answers" : "moves to", commit_state_name(row->answers, false),
@@ -149,18 +202,20 @@ static double draw_termination(FILE *out, double top)
         fprintf(out, "<text x=\"%d\" y=\"%.0f\">%s</text>\n", columns[2], y + 5, decides ? "moves to" : "asks another");
         if (decides)
             draw_state(out, (struct point){columns[2] + 80 + HALF_WIDTH, y}, commit_state_name(row->becomes, false));
+        fputs("</g>\n", out);
         top += ROW_HEIGHT;
     }
-    return draw_legend(out, top - 10, "if all whom P can reach are READY, it is blocked until the coordinator is back");
+    return draw_legend(&figure, top - 10,
+                       "if all whom P can reach are READY, it is blocked until the coordinator is back");
 }
 
 const struct diagram_figure *diagram_figure_find(struct span name)
 {
     static const struct diagram_figure figures[] = {
-        {"two-phase-commit", 2 * PANEL_WIDTH + EDGE, draw_two_phases, NULL},
-        {"three-phase-commit", 2 * PANEL_WIDTH + EDGE, draw_three_phases, NULL},
-        {"termination", TABLE_WIDTH, draw_termination, NULL},
-        {"tmr-circuit", DIAGRAM_CIRCUIT_WIDTH, NULL, diagram_draw_circuits},
+        {"two-phase-commit", 2 * PANEL_WIDTH + EDGE, draw_two_phases},
+        {"three-phase-commit", 2 * PANEL_WIDTH + EDGE, draw_three_phases},
+        {"termination", TABLE_WIDTH, draw_termination},
+        {"tmr-circuit", DIAGRAM_CIRCUIT_WIDTH, diagram_draw_circuits},
     };
     for (size_t i = 0; i < sizeof figures / sizeof figures[0]; i++)
         if (span_equal(name, span_string(figures[i].name)))

@@ -18,6 +18,7 @@ enum {
     REMARK_ROOM = 12
 };
 enum { WIDENING_STEP = 2, WIDENED_SPACING_MAX = 340 };
+enum { FLAT_SPACING_MAX = 230, SPACING_A_STRETCH = 4 }; /* lines move further apart only if arrows have more slope */
 enum { CROSSING_COST = 60 }; /* a part ends so much further from its best height, to spare an arrow */
 
 #define NAME_CHARACTER_WIDTH 9.65
@@ -191,13 +192,14 @@ void diagram_layout_align(struct diagram *runs, uint32_t count, double width_max
 void diagram_layout_widen(struct diagram *diagram, double more)
 {
     double *xs = diagram->xs;
+    double spacing_max = fmin(WIDENED_SPACING_MAX, FLAT_SPACING_MAX + SPACING_A_STRETCH * diagram->stretch);
     if (diagram->story.told && diagram->column_count == 1)
         diagram->width += fmax(0, fmin(more, WIDENED_SPACING_MAX));
     for (int steps = has_margin(diagram) ? (int)(more / WIDENING_STEP) : 0; steps > 0; steps--) {
         uint32_t narrowest = 1;
         for (uint32_t c = 2; c < diagram->column_count; c++)
             narrowest = xs[c] - xs[c - 1] < xs[narrowest] - xs[narrowest - 1] ? c : narrowest;
-        if (xs[narrowest] - xs[narrowest - 1] >= WIDENED_SPACING_MAX)
+        if (xs[narrowest] - xs[narrowest - 1] >= spacing_max)
             break;
         for (uint32_t c = narrowest; c < diagram->column_count; c++)
             xs[c] += WIDENING_STEP;
@@ -224,13 +226,25 @@ static uint32_t larger(uint32_t a, uint32_t b)
     return a > b ? a : b;
 }
 
+/* Whether the row has a client's request, or else an answer. */
+static bool has_client(const struct diagram *diagram, uint32_t row, bool request)
+{
+    const struct trace *trace = diagram->trace;
+    for (uint32_t i = diagram->rows[row].item; i <= diagram->rows[row].item_last; i++)
+        if (diagram->row_of[i] == row && diagram_is_mark(&trace->items[i], WORLD_MARK_CLIENT) &&
+            diagram_client(trace, &trace->items[i]).asks == request)
+            return true;
+    return false;
+}
+
 /* Within an instant a step stands as high as its own line and its causes allow, so the receptions of a multicast stand
  * side by side. A mark stands no higher than what came before it, and one that runs across has a level to itself.
+ * In a story a request stands below the answers that came before it, since clients can tell that order.
  * Returns the number of levels. */
 static uint32_t find_levels(struct diagram *diagram)
 {
     uint32_t next[DIAGRAM_LINES_MAX + 1] = {0}; /* the first free level of each column, and of those without one */
-    uint32_t least = 0, count = 0;
+    uint32_t least = 0, count = 0, answered = 0;
     int64_t began_ns = 0;
     for (uint32_t r = 0; r < diagram->row_count; r++) {
         struct diagram_row *row = &diagram->rows[r];
@@ -247,6 +261,9 @@ static uint32_t find_levels(struct diagram *diagram)
             const struct diagram_row *cause = cause_of(diagram, r, i);
             row->level = larger(row->level, cause != NULL ? cause->level + 1 : 0);
         }
+        if (diagram->story.told && has_client(diagram, r, true))
+            row->level = larger(row->level, answered);
+        answered = has_client(diagram, r, false) ? larger(answered, row->level + 1) : answered;
         next[column] = row->level + 1;
         count = larger(count, row->level + 1);
         least = alone ? count : least;
@@ -310,7 +327,8 @@ static double place_row(const struct diagram *diagram, uint32_t r, const struct 
     const struct diagram_row *row = &diagram->rows[r];
     const struct trace_item *item = &diagram->trace->items[row->item];
     double height = fmax(ROW_HEIGHT, DIAGRAM_TEXT_HEIGHT * row->shape.lines + 6);
-    double y = taken->level + LEVEL_HEIGHT;
+    /* Where the sheet has room, each level has enough for its time at the edge. */
+    double y = taken->level + (diagram->stretch > 0 && diagram->story.told ? ROW_HEIGHT : LEVEL_HEIGHT);
     if (r > 0)
         y += pause_height(item->at_ns - diagram->trace->items[row[-1].item].at_ns);
     if (diagram_is_across(diagram, row)) {
@@ -338,8 +356,8 @@ static void place_level(struct diagram *diagram, const struct diagram_part *part
         if (diagram->rows[r].level != level)
             continue;
         if (diagram->rows[r].folded > 0) {
-            diagram->rows[r].fold_y = taken->all + FOLD_HEIGHT;
-            take_all(taken, taken->all + FOLD_HEIGHT + 10);
+            diagram->rows[r].fold_y = taken->all + FOLD_HEIGHT + 3;
+            take_all(taken, diagram->rows[r].fold_y + 7);
         }
         y = fmax(y, place_row(diagram, r, taken));
     }

@@ -266,19 +266,11 @@ static void draw_fold(const struct diagram *diagram, const struct diagram_row *r
         fprintf(diagram->out, "%u rows left out</text>\n", row->folded);
 }
 
-/* What the script or a checker says about a story. It is no event, so it has no time. */
-static bool is_remark(const struct diagram *diagram, const struct diagram_row *row)
-{
-    const struct trace_item *item = &diagram->trace->items[row->item];
-    return diagram->story.told && diagram_is_across(diagram, row) &&
-           (diagram_is_mark(item, WORLD_MARK_NOTE) || diagram_is_mark(item, WORLD_MARK_VIOLATION));
-}
-
 /* Lines and arrows end above the remarks with which a story closes. */
 static void end_lines(const struct diagram *diagram)
 {
     uint32_t r = diagram->row_count;
-    while (r > diagram->part.first && is_remark(diagram, &diagram->rows[r - 1]))
+    while (r > diagram->part.first && diagram_is_remark(diagram, &diagram->rows[r - 1]))
         r--;
     if (r >= diagram->part.end)
         return;
@@ -297,7 +289,7 @@ static void draw_times(const struct diagram *diagram)
         int64_t at_ns = items[diagram->rows[r].item].at_ns;
         int64_t time = diagram->story.told ? (at_ns - items[diagram->rows[0].item].at_ns) / NS_PER_MS : at_ns / 10000;
         time -= diagram->story.told && time >= 10000 ? time % 100 : 0;
-        if (time == shown || diagram->rows[r].y < y + 13 || is_remark(diagram, &diagram->rows[r]))
+        if (time == shown || diagram->rows[r].y < y + 13 || diagram_is_remark(diagram, &diagram->rows[r]))
             continue;
         shown = time;
         y = diagram->rows[r].y;

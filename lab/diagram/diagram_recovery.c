@@ -79,6 +79,24 @@ bool diagram_has_rollbacks(const struct diagram *diagram)
     return false;
 }
 
+/* The item in which the line records its state, last of those in the picture; TRACE_NONE: there is none. */
+static uint32_t find_recording(const struct diagram *diagram, uint32_t line)
+{
+    uint32_t item = TRACE_NONE;
+    for (struct signed_note at = {0}; next_sign(diagram, line, &at);)
+        item = at.sign == RECORDS && diagram->row_of[at.item] != TRACE_NONE ? at.item : item;
+    return item;
+}
+
+bool diagram_crosses_cut(const struct diagram *diagram, const struct trace_arrow *arrow)
+{
+    if ((diagram->signs >> SIGN_SNAPSHOT & 1) == 0 || arrow->receive_item == TRACE_NONE)
+        return false;
+    uint32_t sender = find_recording(diagram, arrow->from_line);
+    return sender != TRACE_NONE && arrow->send_item < sender &&
+           find_recording(diagram, arrow->to_line) < arrow->receive_item;
+}
+
 static void draw_rollback(struct diagram *diagram, double x, double from, double to)
 {
     double bulge = fmin(24, 14 + (from - to) / 12);
@@ -120,7 +138,7 @@ static double draw_line(struct diagram *diagram, uint32_t line, double *lowest, 
 /* Captions keep out of its way. */
 static void add_piece(struct diagram *diagram, double x1, double y1, double x2, double y2)
 {
-    diagram->curves[diagram->curve_count++] = (struct diagram_curve){x1, y1, x2, y2, (y1 + y2) / 2, TRACE_NONE};
+    diagram->curves[diagram->curve_count++] = (struct diagram_curve){x1, y1, x2, y2, (y1 + y2) / 2, TRACE_NONE, 0};
 }
 
 void diagram_draw_rollbacks(struct diagram *diagram)

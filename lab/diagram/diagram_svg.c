@@ -11,7 +11,10 @@
 
 enum { EDGE = 14, GAP = 22, LEGEND_HEIGHT = 19, HEADS_HEIGHT = 36 };
 enum { FRAME_HEIGHT = 66 /* of title and legend */ };
-enum { STRETCH_STEP = 6, SMALL_STRETCH_MAX = 24, STRETCH_MAX = 72 };
+enum { STRETCH_STEP = 6, SMALL_STRETCH_MAX = 54, STRETCH_MAX = 72 };
+/* Flatter arrows are worse than the smaller text of a sheet of this height. */
+enum { NEEDED_STRETCH = 12, STRETCHED_HEIGHT = 690 };
+enum { TITLE_WIDTH_MAX = 1150 };    /* a longer title is wrapped */
 enum { DRAWINGS_WIDTH_MIN = 1100 }; /* in which the drawings below the runs may stand side by side */
 enum { SHEET_WIDTH_MIN = 720, UNCUT_HEIGHT = 600 /* a story of this height fits a slide as it is */ };
 
@@ -25,7 +28,7 @@ struct sheet {
     struct sketch *drawings; /* which stand below the block diagram, or below the runs */
     bool drawings_below;
     double left; /* where the runs begin */
-    double width;
+    double width, width_min;
     FILE *out; /* NULL: it is only measured */
 };
 
@@ -144,7 +147,8 @@ static void fill_slide(struct sheet *sheet)
             diagram_layout_rows(run, run->part_count);
         }
         double height = draw_tiers(sheet, 0) + FRAME_HEIGHT;
-        if (height <= fmax(stretch <= SMALL_STRETCH_MAX ? UNCUT_HEIGHT : 0, sheet->width * 9 / 16))
+        double allowed = stretch <= NEEDED_STRETCH ? STRETCHED_HEIGHT : stretch <= SMALL_STRETCH_MAX ? UNCUT_HEIGHT : 0;
+        if (height <= fmax(allowed, sheet->width * 9 / 16))
             return;
     }
 }
@@ -153,7 +157,7 @@ static void fill_slide(struct sheet *sheet)
 static void widen(struct sheet *sheet)
 {
     sheet->width = 0;
-    double slide = fmax(SHEET_WIDTH_MIN, (draw_tiers(sheet, 0) + FRAME_HEIGHT) * 16 / 9);
+    double slide = fmax(sheet->width_min, (draw_tiers(sheet, 0) + FRAME_HEIGHT) * 16 / 9);
     if (sheet->across == 1) { /* runs that stand one below the other are compared line by line */
         diagram_layout_align(sheet->runs, sheet->run_count, fmax(slide, sheet->width) - sheet->left - EDGE);
         draw_tiers(sheet, 0);
@@ -162,7 +166,7 @@ static void widen(struct sheet *sheet)
         diagram_layout_widen(run, (slide - sheet->width) / sheet->across);
         diagram_layout_rows(run, run->part_count);
     }
-    sheet->width = SHEET_WIDTH_MIN;
+    sheet->width = sheet->width_min;
     draw_tiers(sheet, 0);
 }
 
@@ -180,7 +184,8 @@ static void wrap_captions(struct sheet *sheet, enum diagram_wrap wrap)
         diagram_layout_columns(&sheet->runs[i], sheet->runs[i].story.told ? wrap : WRAP_USUAL);
 }
 
-/* Tries the ways to cut and to place. A cut must be worth it, and so must narrow captions. */
+/* Tries the ways to cut and to place. A cut must be worth it, and so must narrow captions, and drawings that take the
+ * arrows' height. */
 static void try_arrangements(struct sheet *sheet, enum diagram_wrap wrap, struct arrangement *best)
 {
     double tallest = 0;
@@ -195,7 +200,7 @@ static void try_arrangements(struct sheet *sheet, enum diagram_wrap wrap, struct
             sheet->width = 0;
             double high = (draw_tiers(sheet, 0) + FRAME_HEIGHT) * 16 / 9;
             double size = fmax(high, sheet->width) * (1 + 0.1 * (count - sheet->run_count));
-            size *= wrap == WRAP_NARROW ? 1.04 : 1;
+            size *= (wrap == WRAP_NARROW ? 1.04 : 1) * (sheet->drawings_below ? 1.15 : 1);
             if (size < best->size)
                 *best = (struct arrangement){wrap, height, across, sheet->drawings_below, size};
         }
@@ -211,9 +216,11 @@ static void place_drawings(struct sheet *sheet, bool below)
 }
 
 /* Takes the arrangement that a slide of 16:9 shows largest. */
-static void arrange(struct sheet *sheet)
+static void arrange(struct sheet *sheet, struct span title)
 {
     struct arrangement best = {.size = INFINITY};
+    double words = ceil(DIAGRAM_TITLE_CHARACTER_WIDTH * (double)diagram_characters(title)) + 2 * EDGE + 1;
+    sheet->width_min = fmax(SHEET_WIDTH_MIN, sheet->runs[0].story.told && words <= TITLE_WIDTH_MAX ? words : 0);
     sheet->layers = sheet->runs[0].story.told ? sheet->runs[0].story.layers : (struct span){0};
     for (int below = 0; below <= (sheet->drawings->count > 0); below++) {
         place_drawings(sheet, below);
@@ -227,7 +234,7 @@ static void arrange(struct sheet *sheet)
     wrap_captions(sheet, best.wrap);
     cut(sheet, best.part_height);
     sheet->across = best.across;
-    sheet->width = SHEET_WIDTH_MIN;
+    sheet->width = sheet->width_min;
     fill_slide(sheet);
     widen(sheet);
 }
@@ -249,6 +256,7 @@ static const struct {
     [SIGN_UNDONE] = {"<rect class=\"undone\" x=\"2\" y=\"-7\" width=\"14\" height=\"14\"/>", "undone"},
     [SIGN_RECOVERY_LINE] = {"<path class=\"recovery-line\" d=\"M-2 0h20\"/>", "recovery line"},
     [SIGN_SNAPSHOT] = {"<path class=\"recovery-line\" d=\"M-2 0h20\"/>", "the snapshot's cut"},
+    [SIGN_IN_CHANNEL] = {"<path class=\"hop m1\" d=\"M-2 0h20\"/>", "crosses it, so it is in its channel"},
     [SIGN_LETTERS] = {NULL, "Greek letters: long numbers"},
     [SIGN_LAMPORT] = {NULL, "C: Lamport time"},
     [SIGN_VECTOR] = {NULL, "[ ]: vector timestamp"},
@@ -323,8 +331,8 @@ static void write_left_out(struct legend *at)
     snprintf(line, sizeof line, "members left out: %u", hidden);
     if (hidden > 0)
         write_entry(at, NULL, line);
-    snprintf(line, sizeof line, "%u of %u runs", sheet->run_count, first->options->runs);
-    if (first->options->runs > sheet->run_count)
+    snprintf(line, sizeof line, "%u of %u runs, by picture{runs}", sheet->run_count, first->options->runs);
+    if (first->options->runs > sheet->run_count && !first->story.failed)
         write_entry(at, NULL, line);
     if (incomplete)
         write_entry(at, NULL, "the trace was too long to keep whole");
@@ -360,18 +368,13 @@ static const struct diagram_figure *figure_of(const struct diagram *run)
     struct span name = {0};
     for (uint32_t i = 0; run->story.told && i < run->trace->item_count; i++)
         diagram_is_direction(run->trace, &run->trace->items[i], "figure", &name);
-    return trace_first_violation(run->trace) == TRACE_NONE ? diagram_figure_find(name) : NULL;
+    return trace_first_violation(run->trace) == TRACE_NONE && !run->story.failed ? diagram_figure_find(name) : NULL;
 }
 
 /* Whether the drawings are all that the script wants. A run that has gone wrong is shown as it went. */
 static bool has_only_drawings(const struct sheet *sheet)
 {
     const struct diagram *run = &sheet->runs[0];
-    for (uint32_t i = 0; i < run->trace->item_count; i++) {
-        struct span text = trace_text(run->trace, run->trace->items[i].text);
-        if (diagram_is_mark(&run->trace->items[i], WORLD_MARK_NOTE) && diagram_take(&text, TRACE_MISSED))
-            return false;
-    }
     return sheet->drawings->count > 0 && diagram_hides(run, span_string("chart")) &&
            trace_first_violation(run->trace) == TRACE_NONE;
 }
@@ -381,6 +384,8 @@ static bool write_sheet(struct sheet *sheet, FILE *out)
 {
     const struct trace *trace = sheet->runs[0].trace;
     struct span title = trace->title != TRACE_NONE ? trace_text(trace, trace->title) : span_string("trace");
+    if (sheet->runs[0].story.failed) /* the story itself ends with the rest */
+        diagram_next_word(&(struct span){title.data, title.size}, ':', &title);
     if (has_only_drawings(sheet)) {
         sketch_write_svg(sheet->drawings, title, out);
         return true;
@@ -391,7 +396,7 @@ static bool write_sheet(struct sheet *sheet, FILE *out)
     if (figure != NULL)
         sheet->width = figure->width;
     else
-        arrange(sheet);
+        arrange(sheet, title);
     sheet->out = open_memstream(&body, &size);
     if (sheet->out == NULL)
         return false;
@@ -399,10 +404,8 @@ static bool write_sheet(struct sheet *sheet, FILE *out)
     double height;
     if (figure == NULL)
         height = write_legend(sheet, draw_tiers(sheet, top + 8));
-    else if (figure->draw != NULL)
-        height = figure->draw(sheet->out, top + 8);
     else
-        height = figure->draw_runs(sheet->out, top + 8, sheet->runs, sheet->run_count);
+        height = figure->draw(sheet->out, top + 8, sheet->runs, sheet->run_count);
     bool good = fclose(sheet->out) == 0;
     if (good) {
         diagram_begin_svg(out, sheet->width, height);

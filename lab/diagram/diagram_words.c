@@ -16,12 +16,20 @@ size_t diagram_characters(struct span text)
     return count;
 }
 
+/* Whether the blank at this place stands between a number and its unit. */
+static bool ties_unit(struct span text, size_t at)
+{
+    struct span rest = span_of(text.data + at + 1, text.size - at - 1), word;
+    return at > 0 && text.data[at - 1] >= '0' && text.data[at - 1] <= '9' && diagram_next_word(&rest, ' ', &word) &&
+           diagram_lists(span_string("%,ms,s,min,h,ppm"), word);
+}
+
 /* The bytes that fit into so many characters: up to a blank, where there is one. A first word may take `word_max`. */
 static size_t fitting(struct span text, size_t width, size_t word_max)
 {
     size_t blank = 0, characters = 0;
     for (size_t at = 0; at < text.size; at++) {
-        if (text.data[at] == ' ')
+        if (text.data[at] == ' ' && !ties_unit(text, at))
             blank = at;
         if ((text.data[at] & 0xc0) != 0x80 && characters++ >= width && (blank > 0 || characters > word_max))
             return blank > 0 ? blank : at;
@@ -137,19 +145,40 @@ static void flush(struct diagram_pen *pen, const char *class, struct words *word
     words->length = 0;
 }
 
-/* Deliveries that follow one another are gathered in `delivered`. */
+/* Deliveries that follow one another: "delivers m1, m2", and of three or more in a row only the ends. */
+struct deliveries {
+    struct words words;
+    uint64_t first, last; /* of the messages in a row with which the words end */
+    size_t length;        /* of the words up to the first of those */
+};
+
+static void add_delivery(struct diagram *diagram, uint64_t carried, struct deliveries *list)
+{
+    struct words name = {.length = 0};
+    diagram_add_carried(diagram, carried, &name);
+    uint64_t number = diagram_number(span_of(name.text + 1, name.length - 1));
+    bool next = list->words.length > 0 && number == list->last + 1, range = next && number > list->first + 1;
+    list->words.length = range ? list->length : list->words.length;
+    words_add_string(&list->words, list->words.length == 0 ? "delivers " : range ? "\u2013" : ", ");
+    words_add(&list->words, words_span(&name));
+    list->last = number;
+    if (!next) {
+        list->first = number;
+        list->length = list->words.length;
+    }
+}
+
 static void write_deed(struct diagram *diagram, const struct trace_item *item, const struct trace_deed *deed,
-                       struct words *delivered, struct diagram_pen *pen)
+                       struct deliveries *delivered, struct diagram_pen *pen)
 {
     const struct trace *trace = diagram->trace;
     struct span name = trace_text(trace, deed->name);
     struct words words = {.length = 0};
     if (deed->kind == EFFECT_DELIVER) {
-        words_add_string(delivered, delivered->length == 0 ? "delivers " : ", ");
-        diagram_add_carried(diagram, diagram_carried(trace, deed->text), delivered);
+        add_delivery(diagram, diagram_carried(trace, deed->text), delivered);
         return;
     }
-    flush(pen, "words delivery", delivered);
+    flush(pen, "words delivery", &delivered->words);
     if (deed->kind == EFFECT_NOTE && !is_echo(diagram, item, deed))
         write_note(diagram, deed, pen);
     else if (deed->kind == EFFECT_REPLY)
@@ -507,7 +536,7 @@ static void write_row(struct diagram *diagram, uint32_t row, struct diagram_pen 
 {
     const struct trace *trace = diagram->trace;
     const struct diagram_row *at = &diagram->rows[row];
-    struct words delivered = {.length = 0};
+    struct deliveries delivered = {};
     uint32_t answers = at->item_last + 1;
     bool timed_out = false;
     for (uint32_t i = at->item; i <= at->item_last; i++) {
@@ -526,7 +555,7 @@ static void write_row(struct diagram *diagram, uint32_t row, struct diagram_pen 
             if (diagram_shows_deed(diagram, d))
                 write_deed(diagram, item, &trace->deeds[d], &delivered, pen);
     }
-    flush(pen, "words delivery", &delivered);
+    flush(pen, "words delivery", &delivered.words);
     write_changes(diagram, row, pen);
     diagram_write_clocks(diagram, row, pen);
     for (uint32_t i = answers; i <= at->item_last; i++)

@@ -24,11 +24,11 @@ static void tell(const struct stage *stage, const char *word, const char *text)
 }
 
 /* What sets a run apart that the script gives no title. */
-static void describe(const struct stage *stage, struct text *out)
+static void describe(const struct stage *stage, uint32_t run, struct text *out)
 {
     const struct world_options *options = &stage->world_options;
     text_add(out, "run ");
-    text_add_u64(out, stage->runs + 1);
+    text_add_u64(out, run + 1);
     text_add(out, ": ");
     text_add(out, options->protocol->name);
     if (options->settings[0] != '\0') {
@@ -46,20 +46,35 @@ static void describe(const struct stage *stage, struct text *out)
     }
 }
 
-void stage_tell_picture(struct stage *stage)
+static void tell_heading(struct stage *stage, uint32_t run, const char *title)
 {
     char heading[STAGE_SENTENCE_SIZE];
     struct text text = text_begin(heading, sizeof heading);
+    if (title[0] != '\0')
+        text_add(&text, title);
+    else
+        describe(stage, run, &text);
+    tell(stage, "heading", heading);
+    if (run == stage->options->traced_run)
+        snprintf(stage->report->heading, sizeof stage->report->heading, "%s", heading);
+}
+
+void stage_tell_failure(struct stage *stage)
+{
+    if (stage->world == NULL && stage->runs == 0)
+        return;
+    if (stage->report->verdict == SCENARIO_ERROR)
+        stage_narrate(stage, TRACE_MISSED, stage->report->sentence);
+    if (stage->world_options.calm)
+        tell_heading(stage, stage->runs - (stage->world == NULL), "");
+}
+
+void stage_tell_picture(struct stage *stage)
+{
     stage->drawn = 0;
     if (!stage->world_options.calm) /* a shrunk run is drawn for debugging, with all its fields */
         return;
-    if (stage->next_title[0] != '\0')
-        text_add(&text, stage->next_title);
-    else
-        describe(stage, &text);
-    tell(stage, "heading", heading);
-    if (stage->runs == stage->options->traced_run)
-        snprintf(stage->report->heading, sizeof stage->report->heading, "%s", heading);
+    tell_heading(stage, stage->runs, stage->next_title);
     for (uint32_t i = 0; i < STAGE_LISTS; i++)
         if (stage->lists[i][0] != '\0')
             tell(stage, list_names[i], stage->lists[i]);

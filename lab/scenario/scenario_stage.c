@@ -25,6 +25,7 @@ static void fail(struct stage *stage, enum scenario_verdict verdict, const char 
         stage->report->verdict = verdict;
         snprintf(stage->report->sentence, sizeof stage->report->sentence, "%.*s",
                  (int)sizeof stage->report->sentence - 1, sentence);
+        stage_tell_failure(stage);
     }
     end_run(stage);
 }

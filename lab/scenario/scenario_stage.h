@@ -214,6 +214,8 @@ void stage_define_drawing(struct stage *stage);
 void stage_define_picture(struct stage *stage);
 /* For the trace of a run that begins: its heading, and what holds for the pictures of all runs. */
 void stage_tell_picture(struct stage *stage);
+/* For the trace of a run that has failed: an error, and a heading in place of the title, which may no longer hold. */
+void stage_tell_failure(struct stage *stage);
 
 /* ---- scenario_report.c ---- */
 

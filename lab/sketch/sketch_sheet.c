@@ -6,8 +6,8 @@
 #include "trace/diagram/diagram_internal.h"
 
 enum { EDGE = 14, GAP = 36, ROW_GAP = 20, HEADING_ROOM = 8 };
-enum { WORDS_WIDTH_MIN = 240 }; /* a narrower panel is widened for its heading and remarks */
-enum { TITLE_WIDTH_MAX = 900 }; /* a longer title is wrapped */
+enum { WORDS_WIDTH_MIN = 240 };  /* a narrower panel is widened for its heading and remarks */
+enum { TITLE_WIDTH_MAX = 1100 }; /* a longer title is wrapped */
 enum { SLIDE_WIDTH_MIN = 690, SLIDE_WIDTH_MAX = 2400, SLIDE_WIDTH_STEP = 60, TITLE_ROOM = 60 };
 
 static struct sketch_size draw_body(const struct sketch_panel *panel)

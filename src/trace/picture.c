@@ -83,10 +83,21 @@ const struct exhibit_picture detector_picture = {
     .labels = LABELS(DETECTOR_LABELS, {"avoids", "avoids @"}, {"uses", "uses @"}, {"evicts", "evicts @"}),
     .periodic = true};
 
-/* Who is rumoured to be suspect, and who has refuted that. */
+/* Who is rumoured to be alive, who to be suspect, and who has refuted that. */
 static void swim_bulk(const struct message_type *type, struct span bulk, struct text *out)
 {
+    const char *before = " alive=P";
+    uint64_t alive = 0;
     (void)type;
+    for (size_t at = 0; at + SWIM_RUMOUR_SIZE <= bulk.size; at += SWIM_RUMOUR_SIZE)
+        if (bulk.data[at + 16] == SWIM_ALIVE && load_u32(bulk.data + at) < 64)
+            alive |= UINT64_C(1) << load_u32(bulk.data + at);
+    for (uint32_t place = 0; place < 64; place++)
+        if ((alive >> place & 1) != 0) {
+            text_add(out, before);
+            text_add_u64(out, place + 1);
+            before = ",P";
+        }
     for (const uint8_t *at; (at = span_take(&bulk, SWIM_RUMOUR_SIZE)) != NULL;) {
         if (at[16] != SWIM_SUSPECT && (at[16] != SWIM_ALIVE || load_u32(at + 4) == 0))
             continue;
@@ -99,6 +110,7 @@ static void swim_bulk(const struct message_type *type, struct span bulk, struct 
 const struct exhibit_picture swim_picture = {
     .labels = LABELS(DETECTOR_LABELS, {"accuses", "accuses @"}, {"PING_REQ", "PING_REQ P{target}"},
                      {"PING accused", "PING (P{accused} is accused)"}, {"ACK refuted", "ACK (P{refuted} is alive)"},
+                     {"PING alive", "PING + news of {alive}"}, {"ACK alive", "ACK + news of {alive}"},
                      {"refutes", "objects"}),
     .background = "PING,ACK,NACK",
     .bulk = swim_bulk,

@@ -54,6 +54,7 @@ struct diagram_row {
 struct diagram_curve {
     double x1, y1, x2, y2, control;
     uint32_t arrow; /* TRACE_NONE: it is a piece of the recovery line */
+    double sag;     /* by which it keeps clear of another arrow with the same ends */
 };
 
 static inline double diagram_curve_y(const struct diagram_curve *curve, double x)
@@ -76,6 +77,10 @@ enum diagram_arrow_flag {
 /* What is known of a run beyond its steps. Arrays are on the trace's heap. */
 struct diagram_story {
     bool told; /* it is a scenario's, and is drawn as a lesson. Else every field of every message matters */
+    /* The run disagrees with its script. What the script says of it may then be false, and is left out; and what the
+     * script hides may be the reason, and is drawn. */
+    bool failed;
+    uint32_t open_end; /* a failed story goes on to its failure, so from this item on the script cannot end it */
     const struct exhibit_picture *picture;
     struct span heading, hide, show, names, clocks, ticks, layers, rename;
     bool of_groups;       /* it has lines for whole groups, so what members say to each other is background */
@@ -105,6 +110,7 @@ enum diagram_sign {
     SIGN_UNDONE,
     SIGN_RECOVERY_LINE,
     SIGN_SNAPSHOT,
+    SIGN_IN_CHANNEL,
     SIGN_LETTERS,
     SIGN_LAMPORT,
     SIGN_VECTOR,
@@ -226,6 +232,8 @@ void diagram_find_names(struct diagram *diagram);
 /* All of it. False: no memory. */
 bool diagram_find_story(struct diagram *diagram);
 void diagram_free_story(struct diagram *diagram);
+/* Whether the script ends the picture at this item, or begins to leave a stretch out. */
+bool diagram_breaks_off(const struct diagram *diagram, uint32_t item);
 /* Whether a deed other than a sending is drawn. */
 bool diagram_shows_deed(const struct diagram *diagram, uint32_t deed);
 /* Adds "name=value" for each word of the state that is to be shown and that this step changes. False: there is none. */
@@ -261,6 +269,8 @@ bool diagram_select(struct diagram *diagram);
 bool diagram_shows_arrow(const struct diagram *diagram, uint32_t arrow);
 bool diagram_shows_sending(const struct diagram *diagram, uint32_t deed);
 bool diagram_shows_reception(const struct diagram *diagram, const struct trace_item *item);
+/* Whether it is what the script or a checker says about a story. That is no event, so it has no time. */
+bool diagram_is_remark(const struct diagram *diagram, const struct diagram_row *row);
 /* Whether it is what a scenario saw, missed or printed. */
 bool diagram_is_narration(const struct trace *trace, const struct trace_item *item);
 
@@ -361,6 +371,8 @@ void diagram_draw_rows(struct diagram *diagram);
 /* Work that is undone, and the line through checkpoints, go behind the arrows; the checkpoints before them. */
 void diagram_draw_rollbacks(struct diagram *diagram);
 void diagram_draw_checkpoints(struct diagram *diagram);
+/* Whether it was sent before its sender recorded its state, and received after its receiver did. */
+bool diagram_crosses_cut(const struct diagram *diagram, const struct trace_arrow *arrow);
 /* Whether it has such a line, which must not be cut into parts. */
 bool diagram_has_rollbacks(const struct diagram *diagram);
 

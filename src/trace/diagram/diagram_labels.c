@@ -72,8 +72,9 @@ static struct span list_of(const char *list)
 
 bool diagram_hides(const struct diagram *diagram, struct span name)
 {
+    bool may_be_why = diagram->story.failed && diagram_lists(span_string("chart,clients,faults,cuts,script"), name);
     return diagram_lists(list_of(diagram->options->hide), name) ||
-           (diagram->story.told && diagram_lists(diagram->story.hide, name));
+           (diagram->story.told && !may_be_why && diagram_lists(diagram->story.hide, name));
 }
 
 bool diagram_hides_line(const struct diagram *diagram, uint32_t line)
@@ -82,7 +83,8 @@ bool diagram_hides_line(const struct diagram *diagram, uint32_t line)
     if (line == TRACE_NONE || !diagram->story.told)
         return false;
     diagram_add_member(diagram, diagram->trace->lines[line].node, &name);
-    return diagram_hides(diagram, words_span(&name));
+    return diagram->story.failed ? diagram_lists(list_of(diagram->options->hide), words_span(&name))
+                                 : diagram_hides(diagram, words_span(&name));
 }
 
 static bool hides_with(const struct diagram *diagram, struct span name, const char *preposition, uint32_t line)

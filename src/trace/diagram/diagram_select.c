@@ -92,14 +92,21 @@ static bool client_shows(const struct diagram *diagram, const struct trace_item 
     return !receipt && !diagram_hides(diagram, words_span(&entry));
 }
 
-/* Of the notes a story has what its script prints and misses. */
+/* Of the notes a story has what its script prints, or once it has failed what the script misses. */
 static bool note_shows(const struct diagram *diagram, const struct trace_item *item)
 {
     struct span text = trace_text(diagram->trace, item->text);
     if (diagram_is_direction(diagram->trace, item, NULL, NULL) ||
-        (diagram->story.told && !diagram_take(&text, TRACE_PRINTED) && !diagram_take(&text, TRACE_MISSED)))
+        (diagram->story.told && !diagram_take(&text, diagram->story.failed ? TRACE_MISSED : TRACE_PRINTED)))
         return false;
     return !diagram_hides(diagram, span_string(diagram_is_narration(diagram->trace, item) ? "script" : "faults"));
+}
+
+bool diagram_is_remark(const struct diagram *diagram, const struct diagram_row *row)
+{
+    const struct trace_item *item = &diagram->trace->items[row->item];
+    return diagram->story.told && (diagram_is_mark(item, WORLD_MARK_VIOLATION) ||
+                                   (diagram_is_mark(item, WORLD_MARK_NOTE) && row->line == TRACE_NONE));
 }
 
 static bool mark_shows(const struct diagram *diagram, const struct trace_item *item)
@@ -207,8 +214,7 @@ static uint32_t number_rows(struct diagram *diagram, struct point *points)
     for (uint32_t i = 0; i < trace->item_count; i++) {
         const struct trace_item *item = &trace->items[i];
         diagram->row_of[i] = TRACE_NONE;
-        bool skips = diagram->story.told && diagram_is_direction(trace, item, "to", NULL);
-        if (skips)
+        if (diagram_breaks_off(diagram, i))
             memset(points, 0, (trace->line_count + 1) * sizeof *points);
         if (!item_shows(diagram, i))
             continue;
@@ -237,7 +243,8 @@ static struct window find_window(struct diagram *diagram, struct point *points)
     uint32_t total = number_rows(diagram, points), violation = trace_first_violation(trace);
     if (!options->window) {
         bool violated = violation != TRACE_NONE;
-        return (struct window){0, violated ? diagram->row_of[violation] + 1 : total, total, violated};
+        return (struct window){0, violated ? diagram->row_of[violation] + 1 : total, total,
+                               violated || diagram->story.failed};
     }
     uint32_t begun = total, ended = 0;
     for (uint32_t i = 0; i < trace->item_count; i++) {
@@ -275,7 +282,7 @@ static void make_rows(struct diagram *diagram, struct window window, const bool 
     diagram->rows_after = window.total - end;
     bool skipped = false;
     for (uint32_t i = 0; i < diagram->trace->item_count; i++) {
-        skipped |= diagram->story.told && diagram_is_direction(diagram->trace, &diagram->trace->items[i], "to", NULL);
+        skipped |= diagram_breaks_off(diagram, i);
         diagram->row_of[i] = diagram->row_of[i] == TRACE_NONE ? TRACE_NONE : places[diagram->row_of[i]];
         if (diagram->row_of[i] == TRACE_NONE)
             continue;
@@ -286,6 +293,8 @@ static void make_rows(struct diagram *diagram, struct window window, const bool 
         row->folded += skipped && row > diagram->rows;
         skipped = false;
     }
+    for (uint32_t r = diagram->row_count; r-- > 0 && diagram_is_remark(diagram, &diagram->rows[r]);)
+        diagram->rows[r].folded = 0; /* the lines have ended above it */
 }
 
 /* Who names rows or times gets all that happened, if it fits. Else routine goes first, then what is far from the

@@ -21,6 +21,12 @@ bool diagram_is_direction(const struct trace *trace, const struct trace_item *it
 
 /* ---- where it begins and ends ---- */
 
+static bool is_missed(const struct trace *trace, const struct trace_item *item)
+{
+    struct span text = trace_text(trace, item->text);
+    return diagram_is_mark(item, WORLD_MARK_NOTE) && diagram_take(&text, TRACE_MISSED);
+}
+
 static void read_directions(struct diagram *diagram)
 {
     const struct trace *trace = diagram->trace;
@@ -34,8 +40,10 @@ static void read_directions(struct diagram *diagram)
         diagram_is_direction(trace, &trace->items[i], "ticks", &story->ticks);
         diagram_is_direction(trace, &trace->items[i], "layers", &story->layers);
         diagram_is_direction(trace, &trace->items[i], "rename", &story->rename);
+        story->failed |= is_missed(trace, &trace->items[i]);
     }
     story->told &= !diagram->options->window && diagram->options->rows == 0;
+    story->failed &= story->told;
     struct span clocks = story->told ? story->clocks : (struct span){0};
     diagram->clocks.lamport = diagram->options->lamport || diagram_lists(clocks, span_string("lamport"));
     diagram->clocks.vector = diagram->options->vectors || diagram_lists(clocks, span_string("vector"));
@@ -72,21 +80,34 @@ static uint32_t find_beginning(const struct trace *trace)
     return first;
 }
 
+bool diagram_breaks_off(const struct diagram *diagram, uint32_t item)
+{
+    return diagram->story.told && item < diagram->story.open_end &&
+           diagram_is_direction(diagram->trace, &diagram->trace->items[item], "to", nullptr);
+}
+
+static uint32_t find_open_end(const struct diagram *diagram)
+{
+    uint32_t end = diagram->trace->item_count;
+    while (diagram->story.failed && end > 0 &&
+           !diagram_is_direction(diagram->trace, &diagram->trace->items[end - 1], "from", nullptr))
+        end--;
+    return end;
+}
+
 static void find_inside(struct diagram *diagram)
 {
     const struct trace *trace = diagram->trace;
     uint32_t beginning = diagram->story.told ? find_beginning(trace) : 0;
+    diagram->story.open_end = find_open_end(diagram);
     bool inside = false;
     for (uint32_t i = 0; i < trace->item_count; i++) {
         const struct trace_item *item = &trace->items[i];
-        struct span text = trace_text(trace, item->text);
         if (i == beginning || diagram_is_direction(trace, item, "from", NULL))
             inside = true;
-        else if (diagram->story.told && diagram_is_direction(trace, item, "to", NULL))
+        else if (diagram_breaks_off(diagram, i))
             inside = false;
-        bool grave = diagram_is_mark(item, WORLD_MARK_VIOLATION) ||
-                     (diagram_is_mark(item, WORLD_MARK_NOTE) && diagram_take(&text, TRACE_MISSED));
-        diagram->story.inside[i] = inside || grave;
+        diagram->story.inside[i] = inside || diagram_is_mark(item, WORLD_MARK_VIOLATION) || is_missed(trace, item);
     }
 }
 

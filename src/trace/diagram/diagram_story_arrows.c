@@ -213,10 +213,13 @@ static uint32_t turn_of(const struct diagram *diagram, uint32_t item)
     return item;
 }
 
-/* A heartbeat from which a leader learns that it is deposed, for example. */
+/* A heartbeat from which a leader learns that it is deposed, for example. If the script shows "news", whatever makes
+ * its receiver do something that is drawn. */
 static bool changes_role(const struct diagram *diagram, const struct trace_arrow *arrow)
 {
     const struct trace *trace = diagram->trace;
+    if (arrow->receive_item != TRACE_NONE && diagram_lists(diagram->story.show, span_string("news")))
+        return diagram_has_news(diagram, arrow->receive_item);
     if (arrow->receive_item == TRACE_NONE || trace->items[turn_of(diagram, arrow->send_item)].event == EVENT_MESSAGE)
         return false;
     const struct trace_item *item = &trace->items[arrow->receive_item];
