@@ -15,7 +15,7 @@ static void deliver(void *self, struct delivery *delivery, uint8_t choice, struc
     struct buffer command = {.heap = heap}, reply = {.heap = heap};
     struct names_answer answer;
     uint16_t op = (uint16_t)(NAMES_OP_KV + choice % 16);
-    size_t at = command_begin(&command, op <= NAMES_OP_COMPARE ? op : OP_TICK, 0, 1);
+    size_t at = command_begin(&command, op <= NAMES_OP_TOKEN_END ? op : OP_TICK, 0, 1);
     command_argument(&command, argument);
     command_end(&command, at);
     invariant(command_open(buffer_span(&command), &delivery->command), "FUZZ the command is well-formed");

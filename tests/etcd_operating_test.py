@@ -158,7 +158,12 @@ def check_users(cluster):
     assert "permission denied" in ctl("get d", 1, shop) and "Roles: till\n" in ctl("user get shop", user=root)
     ctl("auth disable", user=root)
     until("no login is needed", lambda: ctl("get d") == "", despite=AssertionError)
-    assert "ACL SETUSER" in ctl("user delete admin", 1), "root has gained nothing by that"
+    for user in shop, "shop:former":
+        for words in "put z 1", "get a z", "user list":
+            until(f"{user} may {words}", lambda: ctl(words, user=user), despite=AssertionError)
+    assert "authentication failed" in ctl("get a", 2, "admin:wrong"), "a user of the Redis port is still checked"
+    for user in None, root:
+        assert "ACL SETUSER" in ctl("user delete admin", 1, user), "root has gained nothing by that"
     logs = "".join(open(node.log, encoding="utf-8").read() for node in cluster.nodes)
     assert "RoleDelete etcd-role:prices" in logs and "UserAdd shop" in logs and "me-too" not in logs
     cluster.etcd_ports[:] = ports

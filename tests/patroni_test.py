@@ -1,8 +1,10 @@
 # test: long unsanitized timeout=600
+# test: extra unsanitized timeout=900 --all-faults
 """Patroni, with its state in lockstep, fails a real PostgreSQL over, but not when only lockstep's leader dies.
 
-usage: patroni_test.py [--etcd]
+usage: patroni_test.py [--etcd | --all-faults]
 
+Patroni logs in. --all-faults also lets each node hang and kills each, for longer than an unused token lasts.
 --etcd runs the same on one real etcd, which is not killed.
 """
 import contextlib
@@ -13,13 +15,15 @@ import signal
 import subprocess
 import sys
 import tempfile
+import time
 
 from participants_parties import BINARIES, Failed, Sql
-from support.etcd import Client, Etcd, NamesCluster, Refused, require
+from support.etcd import Etcd, NamesCluster, etcdctl, require
 from support.ports import PEERS_ABOVE, free_ports
 from support.waiting import make_nodes_patient, until
 
 TTL_S = 20  # the least that Patroni takes
+TOKEN_TTL_S = 20
 PATIENCE_S = 180
 USER = "postgres" if os.getuid() == 0 else None
 # Popen's option `user` would call fork() instead of vfork(), and gRPC's thread pool can abort in its handler for that.
@@ -32,7 +36,8 @@ class Patroni:
         database, api = f"127.0.0.1:{self.port}", f"127.0.0.1:{self.port + PEERS_ABOVE}"
         settings = {
             "scope": "shop", "name": name, "restapi": {"listen": api, "connect_address": api},
-            "etcd3": {"hosts": [f"127.0.0.1:{port}" for port in etcd_ports]}, "watchdog": {"mode": "off"},
+            "etcd3": {"hosts": [f"127.0.0.1:{port}" for port in etcd_ports], "username": "root", "password": "secret"},
+            "watchdog": {"mode": "off"},
             "bootstrap": {"dcs": {"ttl": TTL_S, "loop_wait": 2, "retry_timeout": 9},
                           "initdb": ["no-sync", "no-locale", {"auth": "trust"}]},
             "postgresql": {"listen": database, "connect_address": database, "data_dir": f"{self.folder}/data",
@@ -73,28 +78,38 @@ class Patroni:
             until("PostgreSQL has stopped", lambda: not os.path.exists(pid_file))
 
 
-def leader_key(client):
-    key = b"/service/shop/leader"
-    return until("the leader's key", lambda: client("Range", key=key).get("kvs"), despite=Refused)[0]
+def control(ports, *words):
+    done = subprocess.run(etcdctl(ports, "--user", "root:secret", *words), capture_output=True, text=True, check=False)
+    return done.stdout if done.returncode == 0 else None
 
 
-def no_failover_without_cause(cluster, primary, standby):
-    """The primary must keep its key for longer than the lease that it had at the kill."""
-    victim = cluster.names_leader()
-    with Client(cluster.etcd_ports[victim.number % 3]) as client:
-        before = leader_key(client)
-        victim.kill()
-        cluster.names_leader()
-        lease = until("a lease", lambda: client("LeaseGrant", ttl=TTL_S + 2), despite=Refused)["id"]
-        watch = client.stream("Watch")
-        watch.send(create={"key": b"clock", "filters": [0]})
-        assert watch.hear().get("created")
-        client("Put", key=b"clock", lease=lease)
-        assert watch.hear(PATIENCE_S)["events"]
-        watch.close()
-        assert leader_key(client) == before
+def leader_key(ports):
+    found = until("the leader's key", lambda: control(ports, "get", "/service/shop/leader", "-w", "json"), PATIENCE_S)
+    return json.loads(found)["kvs"][0]
+
+
+def no_failover_without_cause(cluster, primary, standby, victim, fault):
+    """The primary must keep its key for longer than the lease that it had at the fault."""
+    ports = [port for node, port in zip(cluster.nodes, cluster.etcd_ports) if node is not victim]
+    before = leader_key(ports)
+    fault()
+    lease = until("a lease", lambda: control(ports, "lease", "grant", str(TTL_S + 2)), PATIENCE_S).split()[1]
+    until("it has run out", lambda: time.sleep(1) or "expired" in (control(ports, "lease", "timetolive", lease) or ""),
+          PATIENCE_S)
+    assert leader_key(ports) == before
     assert "demot" not in primary.log().lower()
     assert standby.sql("SELECT pg_is_in_recovery()") == ["t"]
+
+
+def fail_nodes(cluster, primary, standby):
+    for node in cluster.nodes if "--all-faults" in sys.argv else []:
+        for fault, repair in (node.stop, node.resume), (node.kill, node.start):
+            print(f"{fault.__name__} node {node.number}", flush=True)
+            no_failover_without_cause(cluster, primary, standby, node, fault)
+            repair()
+            leader_key([cluster.etcd_ports[node.number - 1]])
+    leader = cluster.names_leader()
+    no_failover_without_cause(cluster, primary, standby, leader, leader.kill)
 
 
 def run(start, cluster):
@@ -104,7 +119,7 @@ def run(start, cluster):
     first.sql("CREATE TABLE orders AS SELECT 1 AS number")
     second.await_sql("SELECT number FROM orders", ["1"])
     if cluster:
-        no_failover_without_cause(cluster, first, second)
+        fail_nodes(cluster, first, second)
     first.sql("INSERT INTO orders VALUES (2)")
     second.await_sql("SELECT number FROM orders ORDER BY 1", ["1", "2"])
     first.crash()
@@ -120,8 +135,11 @@ def main():
     require("patroni", f"{BINARIES}initdb")
     with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
         os.chmod(folder, 0o711)
-        cluster = None if "--etcd" in sys.argv else stack.enter_context(NamesCluster(folder))
+        cluster = None if "--etcd" in sys.argv else stack.enter_context(
+            NamesCluster(folder, "raft", "--etcd-token-ttl", str(TOKEN_TTL_S)))
         ports = cluster.etcd_ports if cluster else [stack.enter_context(Etcd(folder)).port]
+        for words in "user add root:secret", "user grant-role root root", "auth enable":
+            subprocess.run(etcdctl(ports[:1], *words.split()), check=True, capture_output=True)
         started = []
 
         def start(name):

@@ -111,11 +111,12 @@ def tokens():
     assert Bare(cluster.mqtt_ports[0]).connect(login=("app", "p")).reason == 0x86
 
     change("ACL SETUSER etcd-role:all etcd-keys=a:z:R", "ACL SETUSER app on >p etcd-role=all")
+    change("ACL SETUSER default -set")  # or else roles would not count
     token = token_of("app", "p")
     assert reads("b", token=token)
     change("ACL DELUSER etcd-role:all", "ACL SETUSER etcd-role:all etcd-keys=a:z:R")
     assert not reads("b", token=token), "a new role of that name has no users"
-    change("ACL DELUSER app")
+    change("ACL DELUSER app", "ACL SETUSER default +@all")
 
 
 def connections():

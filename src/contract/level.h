@@ -46,6 +46,7 @@ enum {
     LEVEL_IMPORTS = 12,         /* during an import nothing expires, and applications are refused */
     LEVEL_BULK = 12,            /* commands that make or remove many members at once count less work */
     LEVEL_HURRIED = 12,         /* a command that would wait can ask to be deferred instead */
+    LEVEL_TOKEN_USES = 12,      /* the use of an etcd token at one node prolongs it at all */
     LEVEL_NEWEST = 12,
 };
 

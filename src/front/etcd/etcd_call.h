@@ -80,8 +80,9 @@ struct etcd_call {
     const struct outside_place *place;  /* the same: its connection's, among those of its user; NULL: none yet */
     uint64_t users_stamp, rights_stamp; /* the same: of the users that have admitted a call that lasts; else 0 */
     int64_t judged_revision; /* at which the rights on the keys of its lease were judged; 0: they need not be */
-    enum { SIGNER_UNSOUGHT, SIGNER_AWAITED, SIGNER_SOUGHT } signer_search; /* of its token (auth/login.h) */
-    bool has_credit; /* it may send a large request before that search is over */
+    enum token_doubt { DOUBT_SIGNER, DOUBT_END, DOUBT_NONE } doubt; /* the first that is open (auth/login.h) */
+    bool looks_up;                                                  /* the group is being asked about that */
+    bool has_credit;                                                /* it may send a large request while there is one */
     bool hears_late; /* the method gets the answers to its asks even when the call is over */
     bool paused;     /* the method takes no request now. It wakes the call after it has cleared this */
 

@@ -115,9 +115,9 @@ struct etcd_front {
     struct tokens tokens;
     int64_t credits_paid_ns; /* for login_gives_credit */
     struct {
-        bool is_due, asking;
+        bool owes_signer, asking;
         int64_t again_ns;
-    } late_signer; /* for login_turn */
+    } telling; /* for login_turn */
     struct watch_feed *feed;
     struct names_compactor history;
     const int64_t *cluster_history; /* front_setup.etcd_history */

@@ -206,6 +206,8 @@ static enum names_error execute(struct names_call *call, uint16_t op)
         return names_compare_piece(call);
     case NAMES_OP_SIGNERS:
         return names_signers(call);
+    case NAMES_OP_TOKEN_END:
+        return names_token_end(call);
     default:
         break;
     }
@@ -222,6 +224,8 @@ static enum names_error execute(struct names_call *call, uint16_t op)
         return names_lease_revoke(call);
     case NAMES_OP_LEASE_RENEW:
         return names_lease_renew(call);
+    case NAMES_OP_PROLONG:
+        return names_prolong(call);
     case NAMES_OP_LOAD:
         return load(call);
     case NAMES_OP_GRANT:

@@ -47,6 +47,10 @@ enum names_op {
     /* From LEVEL_REVOCATION on, a read of one step of a compare -> bytes the first key for which it was not seen to
      * hold, or none; u8 whether the step was full there. */
     NAMES_OP_COMPARE,
+    /* From LEVEL_TOKEN_USES on: keeps the times to which tokens have been prolonged, and forgets some that have passed
+     * -> nothing. */
+    NAMES_OP_PROLONG,
+    NAMES_OP_TOKEN_END, /* a read of such a time -> i64, which is 0 if none is kept */
 };
 
 /* The comments give the names of etcd's errors. */
@@ -80,7 +84,8 @@ enum {
     NAMES_TTL_MIN = 2,                     /* seconds; a shorter lease is granted with this */
     NAMES_GRACE_MS = 30000, /* for which compacted history is kept at least, unless its memory is needed */
     NAMES_SIGNER_SIZE = 32,
-    NAMES_SIGNERS_MAX = 512, /* one more displaces the one that was added longest ago */
+    NAMES_SIGNERS_MAX = 512,  /* one more displaces the one that was added longest ago */
+    NAMES_TOKENS_MAX = 32768, /* that are prolonged; one more displaces the one that ends first */
 };
 #define NAMES_TTL_MAX INT64_C(9000000000)
 

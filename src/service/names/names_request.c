@@ -268,3 +268,16 @@ bool names_compose_signers(struct buffer *out, struct span added)
     writer.failed = writer.failed || !buffer_append(out, added.data, added.size);
     return names_end(&writer);
 }
+
+bool names_compose_prolong(struct buffer *out, int64_t wall_ns, struct span uses)
+{
+    struct names_writer writer = begin(out, NAMES_OP_PROLONG);
+    add_i64(&writer, wall_ns);
+    writer.failed = writer.failed || !buffer_append(out, uses.data, uses.size);
+    return names_end(&writer);
+}
+
+bool names_compose_token_end(struct buffer *out, uint64_t id)
+{
+    return compose_numbers(out, NAMES_OP_TOKEN_END, &(int64_t){(int64_t)id}, 1);
+}

@@ -15,6 +15,8 @@
  *     LOAD          i64 revision, then any number of kv (names_answer.h)
  *     PIECE         i64 revision, u32 number, and what follows the kind of a RANGE
  *     SIGNERS       empty, or a public key
+ *     PROLONG       i64 wall time, then for any number of tokens: i64 id, i64 wall time of its end
+ *     TOKEN_END     i64 id
  *
  *     operation  =  u8 kind, then for
  *         RANGE     u8 flags, u8 order, u8 target, bytes key, bytes end, i64 limit, i64 revision, 4 i64 of the filters
@@ -57,6 +59,8 @@ bool names_compose_compare(struct buffer *out, const struct names_compare *compa
 bool names_add_note(struct buffer *command, const struct names_compare_note *note);
 /* `added` is empty in a read. Below LEVEL_STEPS the answer is NAMES_MALFORMED. */
 bool names_compose_signers(struct buffer *out, struct span added);
+bool names_compose_prolong(struct buffer *out, int64_t wall_ns, struct span uses);
+bool names_compose_token_end(struct buffer *out, uint64_t id);
 
 /* ---- commands of several pieces ----
  *

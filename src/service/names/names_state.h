@@ -15,6 +15,8 @@
  *                0, NOTE_RUN, first key          change, i64 count (names_pending.c)
  *                0, NOTE_SIGNER, number          public key (names_signers.c)
  *                0, NOTE_GRACE                   i64 revision, i64 revision, i64 time (names_grace.c)
+ *                0, NOTE_TOKEN, id               i64 end (names_tokens.c)
+ *                0, NOTE_TOKEN_END, end, id
  *     GRANTS     node                            struct memory_grant
  *
  * A *change* is named by its revision and its number within that revision. A *record* is create_revision, mod_revision,
@@ -31,7 +33,7 @@
 
 enum names_row { ROW_KEYS, ROW_PAST, ROW_HISTORY, ROW_LEASES, ROW_DEADLINES, ROW_ATTACHED, ROW_GRANTS, ROW_COUNT };
 enum change_kind { CHANGE_CREATED, CHANGE_REPLACED, CHANGE_DELETED };
-enum names_note { NOTE_DEAD_LEASE, NOTE_RUN, NOTE_SIGNER, NOTE_GRACE };
+enum names_note { NOTE_DEAD_LEASE, NOTE_RUN, NOTE_SIGNER, NOTE_GRACE, NOTE_TOKEN, NOTE_TOKEN_END };
 
 /* The replicated state beside the rows. All fields are i64, and a checkpoint has them in this order. */
 struct names_numbers {
@@ -295,6 +297,11 @@ enum names_error names_events(struct names_call *call);
 /* ---- names_signers.c ---- */
 
 enum names_error names_signers(struct names_call *call);
+
+/* ---- names_tokens.c ---- */
+
+enum names_error names_prolong(struct names_call *call);
+enum names_error names_token_end(struct names_call *call);
 
 /* ---- names_parse.c ---- */
 

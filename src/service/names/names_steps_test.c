@@ -297,6 +297,37 @@ static void the_signers_that_were_added_last_are_kept(void **state)
     assert_false(names_has_pending(names));
 }
 
+static enum names_error prolong(int64_t wall_ns, uint64_t id, int64_t end_ns)
+{
+    uint8_t use[16];
+    store_u64(use, id);
+    store_u64(use + 8, (uint64_t)end_ns);
+    assert_true(names_compose_prolong(&rig.command, wall_ns, span_of(use, sizeof use)));
+    return rig_deliver(&rig, false).error;
+}
+
+static int64_t token_end(uint64_t id)
+{
+    assert_true(names_compose_token_end(&rig.command, id));
+    return (int64_t)load_u64(deliver(true).rest.data);
+}
+
+static void the_latest_end_of_a_token_is_kept_until_it_passes_or_is_displaced(void **state)
+{
+    (void)state;
+    const uint64_t notes = items_count(names_row(names, ROW_ATTACHED));
+    assert_true(prolong(1, UINT64_MAX, 50) == NAMES_OK && prolong(1, UINT64_MAX, 70) == NAMES_OK);
+    assert_true(prolong(1, UINT64_MAX, 60) == NAMES_OK && prolong(69, 0, -5) == NAMES_OK);
+    assert_true(token_end(UINT64_MAX) == 70 && token_end(0) == 0);
+    assert_true(prolong(70, 0, 70) == NAMES_OK && items_count(names_row(names, ROW_ATTACHED)) == notes);
+    for (uint64_t id = 0; id <= NAMES_TOKENS_MAX; id++)
+        assert_int_equal(prolong(70, id, id == 9 ? 80 : 90), NAMES_OK);
+    assert_true(token_end(9) == 0 && token_end(0) == 90 && token_end(NAMES_TOKENS_MAX) == 90);
+    assert_false(names_has_pending(names));
+    rig.delivery.level = LEVEL_TOKEN_USES - 1;
+    assert_int_equal(prolong(70, 9, 99), NAMES_MALFORMED);
+}
+
 /* As the etcd front does it. The note's key lies in `room`. */
 static struct names_compare_note compare_in_advance(struct names_compare compare, char room[16])
 {
@@ -377,6 +408,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(large_leases_expire_one_after_the_other, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_command_that_has_waited_in_vain_changes_nothing, set_up, tear_down),
         cmocka_unit_test_setup_teardown(nothing_goes_in_steps_at_an_older_level, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_latest_end_of_a_token_is_kept_until_it_passes_or_is_displaced, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(the_signers_that_were_added_last_are_kept, set_up, tear_down)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -17,15 +17,6 @@ static bool is(struct span text, const char *word)
     return span_equal(text, span_string(word));
 }
 
-static bool has_commands(struct span text)
-{
-    struct span selectors = user_selectors(text);
-    for (struct selector selector; user_next_selector(&selectors, &selector);)
-        if (!is(selector.commands, " -@all"))
-            return true;
-    return false;
-}
-
 /* While a login is needed, somebody must be able to manage the users. */
 static bool takes_root_away(const struct change *change)
 {
@@ -59,7 +50,7 @@ static enum roles_outcome judge(const struct change *change, bool is_confined)
         return ROLES_MISSING;
     if (change->action == ROLES_APPLY)
         return judge_rule(change);
-    return is_confined && has_commands(change->text) ? ROLES_DENIED : ROLES_DONE;
+    return is_confined && roles_user_has_commands(change->text) ? ROLES_DENIED : ROLES_DONE;
 }
 
 /* Users only shrink, so there is room. */

@@ -136,6 +136,23 @@ bool roles_have(struct span text, const char *head, struct span tail)
     return false;
 }
 
+bool roles_user_has_commands(struct span text)
+{
+    struct span selectors = user_selectors(text);
+    for (struct selector selector; user_next_selector(&selectors, &selector);)
+        if (!span_equal(selector.commands, span_string(" -@all")))
+            return true;
+    return false;
+}
+
+bool roles_is_of_etcd(struct span text)
+{
+    for (struct span rules = roles_rules(text), word; user_next_word(&rules, &word);)
+        if (user_take_prefix(&word, ROLES_GRANT))
+            return true;
+    return !roles_user_has_commands(text);
+}
+
 struct span roles_user_name(struct span role, uint8_t out[USER_NAME_SIZE_MAX])
 {
     size_t head_size = strlen(ROLES_USER);

@@ -29,6 +29,9 @@ struct span roles_rule_subject(struct span rule);
 struct span roles_rules(struct span text);
 /* Does it have the rule that consists of these two? */
 bool roles_have(struct span text, const char *head, struct span tail);
+bool roles_user_has_commands(struct span text);
+/* Is it a user of etcd's API? Such a one has a role, or no right on any command. */
+bool roles_is_of_etcd(struct span text);
 /* The name of the user that stands for a role. Empty: no role can have that name. */
 struct span roles_user_name(struct span role, uint8_t out[USER_NAME_SIZE_MAX]);
 

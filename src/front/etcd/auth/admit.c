@@ -56,8 +56,7 @@ bool etcd_may_send_much(struct etcd_call *call)
 {
     if (!call->front->access.users->confirmed)
         return true;
-    call->has_credit = call->signer_search != SIGNER_SOUGHT &&
-                       (call->has_credit || login_gives_credit(call->front, call->token));
+    call->has_credit = call->doubt != DOUBT_NONE && (call->has_credit || login_gives_credit(call->front, call->token));
     return call->has_credit || user_of(call) != NULL;
 }
 
@@ -72,6 +71,7 @@ static uint64_t users_stamp(const struct users *users)
 static uint64_t rights_stamp(const struct known_user *user)
 {
     static const uint64_t key[2];
+    user = sender_rights(user);
     uint64_t stamp = hash_keyed(key, user->selectors.data, user->selectors.size) + range_is_locked(user->all);
     struct span text;
     for (struct range_holders holders = {0}; range_next_holder(user, &holders, &text);)
@@ -87,7 +87,7 @@ bool etcd_is_still_admitted(struct etcd_call *call)
     if (call->users_stamp == 0 || call->users_stamp == users_stamp(call->front->access.users))
         return true;
     const struct known_user *user = user_of(call);
-    if (user != NULL && range_is_limited(user) && rights_stamp(user) != call->rights_stamp)
+    if (user != NULL && range_is_limited(sender_rights(user)) && rights_stamp(user) != call->rights_stamp)
         (void)refuse(call, GRPC_UNAVAILABLE, "lockstep: the rights of this call's user have changed; call again");
     call->users_stamp = users_stamp(call->front->access.users);
     return !etcd_call_is_over(call);
@@ -104,7 +104,7 @@ static void one_answered(struct etcd_call *call)
 static bool may_use_keys(struct etcd_call *call, enum range_use use, struct span keys)
 {
     const struct known_user *user = user_of(call);
-    bool is_limited = user != NULL && range_is_limited(user);
+    bool is_limited = user != NULL && range_is_limited(sender_rights(user));
     for (struct span key; is_limited && names_take_key(&keys, &key);) {
         if (!range_is_allowed(user, use, key, span_string(""))) {
             record(call, DENIED_KEY, user->name, key);
@@ -184,8 +184,9 @@ static void take_authenticate(struct etcd_call *call, const ProtobufCMessage *me
     struct span name = span_string(request->name), password = span_string(request->password);
     if (!sender_is_shut_out(users, name) && login_answer(call, name, password)) {
         return;
-    } else if (!users_demand_etcd_login(users) && users_find(users, name) == NULL &&
-               users_find_trace(users, name) == NULL) {
+    } else if (sender_needs_no_login(users_find(users, name)) ||
+               (!users_demand_etcd_login(users) && users_find(users, name) == NULL &&
+                users_find_trace(users, name) == NULL)) {
         etcd_call_finish(call, GRPC_FAILED_PRECONDITION, "etcdserver: authentication is not enabled");
     } else {
         record(call, DENIED_LOGIN, name, span_string("Authenticate"));
@@ -277,14 +278,17 @@ static enum etcd_verdict judge_rights(struct etcd_call *call, const ProtobufCMes
     struct known_user *user = etcd_is_still_admitted(call) ? user_of(call) : NULL;
     if (user == NULL || !place_call(call, user))
         return ETCD_REFUSED;
+    if (call->method->streams_in) /* each request of a stream counts as a use of its token */
+        (void)token_judge(&call->front->tokens, access->users, call->token, etcd_wall_ns(call->front),
+                          &(struct known_user *){NULL});
     if (etcd_method_lasts(call->method)) {
         call->users_stamp = users_stamp(access->users);
         call->rights_stamp = rights_stamp(user);
     }
     enum etcd_verdict verdict = call->admission == 0 || is_of_auth(call) ? judge_limits(call, user, request)
                                                                          : ETCD_ADMITTED;
-    if (verdict != ETCD_ADMITTED || !range_is_limited(user) || is_of_auth(call)) /* those judge their callers themselves
-                                                                                  */
+    /* The methods of Auth judge their callers themselves. */
+    if (verdict != ETCD_ADMITTED || !range_is_limited(sender_rights(user)) || is_of_auth(call))
         return verdict;
     struct needs needs;
     if (!needs_are_met(user, request, access->heap, &needs)) {
@@ -314,5 +318,8 @@ enum etcd_verdict etcd_admit(struct etcd_call *call, const ProtobufCMessage *req
     if (request->descriptor == &etcdserverpb__authenticate_request__descriptor ||
         request->descriptor == &etcdserverpb__auth_status_request__descriptor)
         return ETCD_ADMITTED;
-    return login_awaits_signer(call) ? ETCD_WAITS : judge_rights(call, request);
+    bool needs_no_quorum = call->method->groupless ||
+                           (request->descriptor == &etcdserverpb__range_request__descriptor &&
+                            ((const Etcdserverpb__RangeRequest *)request)->serializable);
+    return login_look_up(call, needs_no_quorum) == ETCD_WAITS ? ETCD_WAITS : judge_rights(call, request);
 }

@@ -1,9 +1,10 @@
-/* Logins, and the signers of their tokens (login.h). */
+/* Logins, and the signers and uses of their tokens (login.h). */
 #include "front/etcd/auth/login.h"
 
 #include <sodium.h>
 
 #include "base/time.h"
+#include "front/etcd/auth/sender.h"
 #include "front/etcd/etcd_front.h"
 #include "node/node_shards.h"
 #include "proto/admin.pb-c.h"
@@ -22,58 +23,66 @@ static enum names_error take_signers(struct etcd_front *front, struct span bytes
     return answer.error;
 }
 
-/* The same from this node's own copy. */
-static void take_signers_here(struct etcd_front *front)
+/* Gives the front's `command` to the group. False: the heap is full. */
+static bool ask_group(struct etcd_front *front, bool reads, void (*done)(const struct ask *, const struct answer *),
+                      void *context)
 {
-    buffer_clear(&front->command);
-    if (names_compose_signers(&front->command, (struct span){0}) &&
-        etcd_read_here(front, buffer_span(&front->command), &front->reply))
-        (void)take_signers(front, buffer_span(&front->reply));
-}
-
-typedef void signers_done(const struct ask *ask, const struct answer *answer);
-
-/* False: the heap is full. */
-static bool ask_group(struct etcd_front *front, struct span added, signers_done *done, void *context)
-{
-    buffer_clear(&front->command);
-    return names_compose_signers(&front->command, added) &&
-           ask_begin(&front->access, &(struct ask){.group = front->group.number,
-                                                   .read = added.size == 0,
+    return ask_begin(&front->access, &(struct ask){.group = front->group.number,
+                                                   .read = reads,
                                                    .command = buffer_span(&front->command),
                                                    .done = done,
                                                    .context = context});
 }
 
-static bool ask_signers(struct etcd_call *call, struct span added, signers_done *done)
+static bool compose_own_signer(struct etcd_front *front)
 {
-    if (!ask_group(call->front, added, done, call))
-        return false;
-    etcd_call_retain(call);
-    return true;
+    buffer_clear(&front->command);
+    return names_compose_signers(&front->command, token_signer(&front->tokens));
 }
 
-/* ---- adding the node's key after a login without a quorum ---- */
+/* ---- telling the group ---- */
 
 static void on_added_late(const struct ask *ask, const struct answer *answer)
 {
     struct etcd_front *front = ask->context;
-    front->late_signer.asking = false;
-    front->late_signer.is_due = answer->kind != ANSWER_VALUE || take_signers(front, answer->bytes) == NAMES_ERROR_COUNT;
+    front->telling.asking = false;
+    front->telling.owes_signer = answer->kind != ANSWER_VALUE ||
+                                 take_signers(front, answer->bytes) == NAMES_ERROR_COUNT;
+}
+
+/* A group that is full, or below the level, is offered a token again when that has gained as much once more. */
+static void on_prolonged(const struct ask *ask, const struct answer *answer)
+{
+    struct etcd_front *front = ask->context;
+    front->telling.asking = false;
+    if (answer->kind == ANSWER_VALUE)
+        token_offer_was_heard(&front->tokens);
+}
+
+static bool compose_uses(struct etcd_front *front)
+{
+    buffer_clear(&front->command);
+    buffer_clear(&front->reply);
+    return token_offer_uses(&front->tokens, &front->reply) &&
+           names_compose_prolong(&front->command, etcd_wall_ns(front), buffer_span(&front->reply));
 }
 
 int64_t login_next_ns(const struct etcd_front *front)
 {
-    return front->late_signer.is_due && !front->late_signer.asking ? front->late_signer.again_ns : INT64_MAX;
+    bool is_due = front->telling.owes_signer || front->tokens.has_news;
+    return is_due && !front->telling.asking ? front->telling.again_ns : INT64_MAX;
 }
 
 void login_turn(struct etcd_front *front)
 {
     if (login_next_ns(front) > front->access.now_ns)
         return;
-    front->late_signer.again_ns = front->access.now_ns + AGAIN_NS;
-    front->late_signer.asking = service_group_unreachable(&front->group, &front->access) == NULL &&
-                                ask_group(front, token_signer(&front->tokens), on_added_late, front);
+    front->telling.again_ns = front->access.now_ns + AGAIN_NS;
+    if (service_group_unreachable(&front->group, &front->access) != NULL)
+        return;
+    front->telling.asking = front->telling.owes_signer
+                                ? compose_own_signer(front) && ask_group(front, false, on_added_late, front)
+                                : compose_uses(front) && ask_group(front, false, on_prolonged, front);
 }
 
 /* ---- logging in ---- */
@@ -86,7 +95,7 @@ static void finish_login(struct etcd_call *call, enum names_error added)
     Etcdserverpb__AuthenticateResponse response = ETCDSERVERPB__AUTHENTICATE_RESPONSE__INIT;
     response.header = &header;
     response.token = call->state;
-    call->front->late_signer.is_due |= added != NAMES_OK;
+    call->front->telling.owes_signer |= added != NAMES_OK;
     etcd_call_send(call, &response.base);
 }
 
@@ -111,7 +120,9 @@ bool login_answer(struct etcd_call *call, struct span name, struct span password
         return false;
     if (token_signer_is_listed(tokens) && !node_knows_orderer(front->access.node, front->group.number))
         finish_login(call, NAMES_ERROR_COUNT);
-    else if (!ask_signers(call, token_signer(tokens), on_added))
+    else if (compose_own_signer(front) && ask_group(front, false, on_added, call))
+        etcd_call_retain(call);
+    else
         etcd_call_lacks_memory(call);
     return true;
 }
@@ -123,44 +134,75 @@ void login_end(struct etcd_call *call)
     heap_free(call->front->access.heap, call->state);
 }
 
-/* ---- signers that are not known here ---- */
+/* ---- what is not known here of a token ---- */
 
-/* Looks into the node's own copy too. */
-static bool lacks_signer(struct etcd_front *front, struct span token)
+/* Composes the read for that doubt. False: there is no such doubt, or the heap is full. */
+static bool compose_question(struct etcd_front *front, enum token_doubt doubt, struct span token, int64_t wall_ns)
 {
-    if (token.size == 0 || !token_lacks_signer(&front->tokens, token))
-        return false;
-    take_signers_here(front);
-    return token_lacks_signer(&front->tokens, token);
+    uint64_t id;
+    buffer_clear(&front->command);
+    if (doubt == DOUBT_SIGNER)
+        return token_lacks_signer(&front->tokens, token) && names_compose_signers(&front->command, (struct span){0});
+    return token_seems_ended(&front->tokens, token, wall_ns, &id) && names_compose_token_end(&front->command, id);
 }
 
-static void on_listed(const struct ask *ask, const struct answer *answer)
+static void take_answer(struct etcd_front *front, enum token_doubt doubt, struct span token, int64_t wall_ns,
+                        struct span bytes)
+{
+    struct names_answer answer;
+    if (doubt == DOUBT_SIGNER)
+        (void)take_signers(front, bytes);
+    else if (names_answer_open(bytes, &answer) && answer.error == NAMES_OK && answer.rest.size == 8)
+        token_take_end(&front->tokens, token, (int64_t)load_u64(answer.rest.data), wall_ns);
+}
+
+/* Looks into the node's own copy too. If the doubt remains, the front's `command` has the read for it. */
+static bool has_doubt(struct etcd_front *front, enum token_doubt doubt, struct span token, int64_t wall_ns)
+{
+    if (token.size == 0 || !compose_question(front, doubt, token, wall_ns))
+        return false;
+    if (etcd_read_here(front, buffer_span(&front->command), &front->reply))
+        take_answer(front, doubt, token, wall_ns, buffer_span(&front->reply));
+    return compose_question(front, doubt, token, wall_ns);
+}
+
+static void on_looked_up(const struct ask *ask, const struct answer *answer)
 {
     struct etcd_call *call = ask->context;
     if (answer->kind == ANSWER_VALUE)
-        (void)take_signers(call->front, answer->bytes);
-    call->signer_search = SIGNER_SOUGHT;
+        take_answer(call->front, call->doubt, call->token, call->opened_wall_ns, answer->bytes);
+    else if (!sender_port_is_open(call->front->access.users))
+        etcd_call_unavailable(call, answer->bytes);
+    call->doubt++;
+    call->looks_up = false;
     etcd_call_wake(call);
     etcd_call_release(call);
 }
 
-bool login_awaits_signer(struct etcd_call *call)
+enum etcd_verdict login_look_up(struct etcd_call *call, bool needs_no_quorum)
 {
     struct etcd_front *front = call->front;
-    if (call->signer_search == SIGNER_UNSOUGHT) {
-        bool asks = lacks_signer(front, call->token) &&
-                    service_group_unreachable(&front->group, &front->access) == NULL &&
-                    ask_signers(call, (struct span){0}, on_listed);
-        call->signer_search = asks ? SIGNER_AWAITED : SIGNER_SOUGHT;
+    while (!call->looks_up && call->doubt != DOUBT_NONE) {
+        call->looks_up = has_doubt(front, call->doubt, call->token, call->opened_wall_ns) &&
+                         !(call->doubt == DOUBT_END && sender_port_is_open(front->access.users)) &&
+                         service_group_unreachable(&front->group, &front->access) == NULL &&
+                         !(needs_no_quorum && front->leaderless_ns != INT64_MAX) &&
+                         ask_group(front, true, on_looked_up, call);
+        if (call->looks_up)
+            etcd_call_retain(call);
+        else
+            call->doubt++;
     }
-    return call->signer_search == SIGNER_AWAITED;
+    return call->looks_up ? ETCD_WAITS : ETCD_ADMITTED;
 }
 
 bool login_gives_credit(struct etcd_front *front, struct span token)
 {
     enum { CREDITS_A_SECOND = 16 };
     int64_t now_ns = access_clock_ns(&front->access);
-    if (!lacks_signer(front, token) || front->credits_paid_ns > now_ns + NS_PER_S)
+    bool is_in_doubt = has_doubt(front, DOUBT_SIGNER, token, etcd_wall_ns(front)) ||
+                       has_doubt(front, DOUBT_END, token, etcd_wall_ns(front));
+    if (!is_in_doubt || front->credits_paid_ns > now_ns + NS_PER_S)
         return false;
     front->credits_paid_ns = (front->credits_paid_ns > now_ns ? front->credits_paid_ns : now_ns) +
                              NS_PER_S / CREDITS_A_SECOND;

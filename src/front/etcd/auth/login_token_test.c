@@ -191,9 +191,42 @@ static void a_token_in_use_outlasts_a_crowd_of_others(void **state)
     assert_int_equal(token_judge(&judger, &users, span_string(steady), now_ns + LIFE_NS, &named), TOKEN_EXPIRED);
 }
 
+static void a_use_is_offered_until_it_is_heard_and_prolongs_the_token_elsewhere(void **state)
+{
+    (void)state;
+    alignas(64) static uint8_t memory[1 << 16];
+    struct buffer offer = {.heap = heap_init(memory, sizeof memory)};
+    struct known_user *named;
+    uint64_t id;
+    require("p");
+    judger.life_ns = LIFE_NS;
+    assert_true(make("p") && judge(NOW_NS + LIFE_NS / 4) == TOKEN_VALID && !judger.has_news);
+    assert_true(judge(NOW_NS + LIFE_NS / 2) == TOKEN_VALID && judger.has_news);
+    for (int attempt = 0; attempt < 2; attempt++) {
+        buffer_clear(&offer);
+        assert_true(token_offer_uses(&judger, &offer) && offer.size == 16);
+    }
+    token_offer_was_heard(&judger);
+    assert_false(judger.has_news);
+
+    const int64_t end_ns = (int64_t)load_u64(offer.data + 8);
+    assert_int_equal(end_ns, NOW_NS + LIFE_NS / 2 + LIFE_NS);
+    assert_true(token_seems_ended(&maker, span_string(token), end_ns - 1, &id) && id == load_u64(offer.data));
+    token_take_end(&maker, span_string(token), end_ns, end_ns - 1);
+    assert_int_equal(token_judge(&maker, &users, span_string(token), end_ns, &named), TOKEN_EXPIRED);
+    assert_int_equal(token_judge(&maker, &users, span_string(token), end_ns - 1, &named), TOKEN_VALID);
+
+    /* A use while an offer is under way stays news. */
+    assert_true(token_offer_uses(&maker, &offer));
+    assert_int_equal(token_judge(&maker, &users, span_string(token), end_ns + LIFE_NS / 2, &named), TOKEN_VALID);
+    token_offer_was_heard(&maker);
+    assert_true(maker.has_news);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(a_use_is_offered_until_it_is_heard_and_prolongs_the_token_elsewhere, begin),
         cmocka_unit_test_setup(a_new_user_of_the_same_name_and_password_inherits_no_token, begin),
         cmocka_unit_test_setup(a_token_stays_revoked_when_its_user_is_turned_back_on, begin),
         cmocka_unit_test_setup(a_token_in_use_outlasts_a_crowd_of_others, begin),

@@ -159,20 +159,96 @@ static bool is_signed(struct span bytes)
     return bytes.size > NAME_AT + SIGNATURE_SIZE && bytes.size <= SIGNED_SIZE_MAX && load_u16(bytes.data) == SIGNED;
 }
 
+/* ---- uses ---- */
+
+static uint64_t id_of(struct span bytes)
+{
+    return load_u64(bytes.data + bytes.size - SIGNATURE_SIZE);
+}
+
+/* What is known of its uses. `place` gets where that is kept, or what it would displace. */
+static struct token_use find_use(struct tokens *tokens, struct span bytes, int64_t wall_ns, struct token_use **place)
+{
+    uint64_t id = id_of(bytes);
+    int64_t signed_ns = (int64_t)load_u64(bytes.data + END_AT);
+    struct token_use *set = tokens->uses[id % TOKEN_USE_SETS], *best = set;
+    for (struct token_use *at = set; at < set + TOKEN_USE_WAYS && best->id != id; at++)
+        if (at->id == id || (best->end_ns > wall_ns && (at->end_ns <= wall_ns || at->gain_ns < best->gain_ns)))
+            best = at;
+    *place = best;
+    return best->id == id && best->end_ns > signed_ns
+               ? *best
+               : (struct token_use){.id = id, .end_ns = signed_ns, .shared_ns = signed_ns};
+}
+
+static bool is_news(const struct tokens *tokens, const struct token_use *use)
+{
+    return use->end_ns - use->shared_ns > tokens->life_ns / 4;
+}
+
 /* For a genuine one. False: it has ended. */
 static bool use(struct tokens *tokens, struct span bytes, int64_t wall_ns)
 {
-    uint64_t id = load_u64(bytes.data + bytes.size - SIGNATURE_SIZE);
-    int64_t signed_ns = (int64_t)load_u64(bytes.data + END_AT), end_ns = wall_ns + tokens->life_ns;
-    struct token_use *set = tokens->uses[id % TOKEN_USE_SETS], *place = set;
-    for (struct token_use *at = set; at < set + TOKEN_USE_WAYS && place->id != id; at++)
-        if (at->id == id || (place->end_ns > wall_ns && (at->end_ns <= wall_ns || at->gain_ns < place->gain_ns)))
-            place = at;
-    int64_t had_ns = place->id == id && place->end_ns > signed_ns ? place->end_ns : signed_ns;
-    if (wall_ns < had_ns && end_ns > had_ns)
-        *place = (struct token_use){id, end_ns, end_ns - signed_ns};
-    return wall_ns < had_ns;
+    struct token_use *place, known = find_use(tokens, bytes, wall_ns, &place);
+    if (wall_ns < known.end_ns && wall_ns + tokens->life_ns > known.end_ns) {
+        *place = known;
+        place->end_ns = wall_ns + tokens->life_ns;
+        place->gain_ns += place->end_ns - known.end_ns;
+        tokens->has_news |= is_news(tokens, place);
+    }
+    return wall_ns < known.end_ns;
 }
+
+bool token_seems_ended(struct tokens *tokens, struct span token, int64_t wall_ns, uint64_t *id)
+{
+    uint8_t room[TOKEN_SIZE_MAX];
+    struct span bytes = decode(token, room);
+    struct token_use *place;
+    if (!is_signed(bytes))
+        return false;
+    *id = id_of(bytes);
+    return find_use(tokens, bytes, wall_ns, &place).end_ns <= wall_ns;
+}
+
+/* The token may be false. One whose end was changed must not leave that end, or a gain from it, to the genuine one. */
+void token_take_end(struct tokens *tokens, struct span token, int64_t end_ns, int64_t wall_ns)
+{
+    uint8_t room[TOKEN_SIZE_MAX];
+    struct span bytes = decode(token, room);
+    if (!is_signed(bytes) || end_ns <= wall_ns)
+        return;
+    struct token_use *place, known = find_use(tokens, bytes, wall_ns, &place);
+    if (place->id != known.id || place->end_ns < end_ns)
+        *place =
+            (struct token_use){.id = known.id, .end_ns = end_ns, .gain_ns = tokens->life_ns / 4, .shared_ns = end_ns};
+}
+
+bool token_offer_uses(struct tokens *tokens, struct buffer *out)
+{
+    for (size_t i = 0; i < TOKEN_USE_SETS * TOKEN_USE_WAYS; i++) {
+        struct token_use *use = &tokens->uses[i / TOKEN_USE_WAYS][i % TOKEN_USE_WAYS];
+        if (!is_news(tokens, use))
+            continue;
+        uint8_t *to = buffer_grow(out, 16);
+        if (to == NULL)
+            return false;
+        store_u64(to, use->id);
+        store_u64(to + 8, (uint64_t)(use->offered_ns = use->end_ns));
+    }
+    return true;
+}
+
+void token_offer_was_heard(struct tokens *tokens)
+{
+    tokens->has_news = false;
+    for (size_t i = 0; i < TOKEN_USE_SETS * TOKEN_USE_WAYS; i++) {
+        struct token_use *use = &tokens->uses[i / TOKEN_USE_WAYS][i % TOKEN_USE_WAYS];
+        use->shared_ns = use->offered_ns > use->shared_ns ? use->offered_ns : use->shared_ns;
+        tokens->has_news |= is_news(tokens, use);
+    }
+}
+
+/* ---- verdicts ---- */
 
 enum token_verdict token_judge(struct tokens *tokens, const struct users *users, struct span token, int64_t wall_ns,
                                struct known_user **named)

@@ -10,8 +10,9 @@
  * halves, so a token works at all nodes and outlasts the node that has signed it. Nobody can make a token from the
  * hashes, from a backup or from other tokens.
  *
- * As in etcd, each use of a token prolongs it, at the node where it is used. A node remembers that for so many tokens,
- * and forgets first those that have gained least. */
+ * Each use of a token prolongs it. A node remembers that for so many tokens, and forgets first those that have gained
+ * least. It tells the name service whenever a token has gained a quarter of its life, and asks there before it refuses
+ * one as ended. So a client can take its token to another node, where at least three quarters of its life are left. */
 #ifndef LOCKSTEP_ETCD_AUTH_TOKEN_H
 #define LOCKSTEP_ETCD_AUTH_TOKEN_H
 
@@ -43,7 +44,9 @@ struct tokens {
     struct token_use {
         uint64_t id; /* the beginning of its signature */
         int64_t end_ns, gain_ns;
+        int64_t shared_ns, offered_ns; /* the end that the other nodes can know, and the last that was sent for that */
     } uses[TOKEN_USE_SETS][TOKEN_USE_WAYS];
+    bool has_news; /* for the name service */
 };
 
 /* This node's public key. */
@@ -62,5 +65,14 @@ enum token_verdict token_judge(struct tokens *tokens, const struct users *users,
                                struct known_user **named);
 /* Is it false for want of its signer's key, which a newer list may have? */
 bool token_lacks_signer(const struct tokens *tokens, struct span token);
+/* Has it ended as far as this node knows? Then `id` gets its name at the name service. */
+bool token_seems_ended(struct tokens *tokens, struct span token, int64_t wall_ns, uint64_t *id);
+/* Takes the end that the name service has for it. */
+void token_take_end(struct tokens *tokens, struct span token, int64_t end_ns, int64_t wall_ns);
+
+/* Appends the uses that the name service should hear of, as NAMES_OP_PROLONG has them. False: the heap is full. */
+bool token_offer_uses(struct tokens *tokens, struct buffer *out);
+/* The name service has answered to the last offer. */
+void token_offer_was_heard(struct tokens *tokens);
 
 #endif

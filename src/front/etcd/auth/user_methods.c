@@ -34,7 +34,7 @@ static bool may_set_users(const struct known_user *user)
 static bool may_manage(struct etcd_call *call)
 {
     const struct known_user *user = call->place->user;
-    if (may_set_users(user) || range_is_root(user))
+    if (may_set_users(sender_rights(user)) || range_is_root(user))
         return true;
     users_record_denial(user->all, &(struct outside_denial){.kind = DENIED_COMMAND,
                                                             .user = user->name,
