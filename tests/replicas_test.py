@@ -3,6 +3,7 @@
 """Read replicas on real nodes: they join, serve clients, feed each other, are named to clients, restart and leave."""
 import json
 import os
+import re
 import subprocess
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
@@ -51,6 +52,16 @@ def check_no_vote(first, replica):
     assert status == 1 and "is a replica" in text, text
 
 
+def masters_found_from(port):
+    """As nginx's Nchan looks for them."""
+    ports, count = [port], 0
+    for each in ports:
+        info = ask(each, "INFO", "replication")
+        count += "role:master" in info
+        ports += {int(other) for other in re.findall(r"(?:,port=|master_port:)(\d+)", info)} - set(ports)
+    return count
+
+
 def check_names(first, replicas):
     def ports(kind, node):
         return {int(dict(zip(each[::2], each[1::2]))["port"]) for each in ask(node.port, "SENTINEL", kind, "mymaster")}
@@ -60,6 +71,8 @@ def check_names(first, replicas):
         until("Sentinel names the replicas", lambda node=node: ports("REPLICAS", node) >= {whole.port, child.port})
         assert partial.port not in ports("REPLICAS", node) and whole.port not in ports("SENTINELS", node)
     assert ask(whole.port, "ROLE")[0] == "slave" and "role:slave" in ask(whole.port, "INFO", "replication")
+    for port in *first.cluster.ports, whole.port, child.port:
+        until("a client that follows INFO finds one master", lambda port=port: masters_found_from(port) == 1)
     (_, _, master, *others), = ask(child.port, "CLUSTER", "SLOTS")
     assert master[1] in first.cluster.ports and {whole.port, child.port} <= {other[1] for other in others}
 

@@ -107,7 +107,7 @@ static void wait_reaches_the_replicas_that_info_announces(void **state)
         ask(client, "WAIT 1 0;SET k v;WAIT 1 0;INFO replication", ":1 +OK :1 * connected_slaves:1 *");
         send_to(client, "INFO replication");
         pass(0);
-        assert_false(front_glob(span_string("*slave1:*"), connection_output(client)));
+        assert_false(front_glob(span_string("*slave0:*"), connection_output(client)));
     }
 }
 

@@ -397,20 +397,17 @@ static void test_info(void **state)
     end(&f);
 }
 
-/* Every node takes writes, and says so. Only the leader knows how far the others are. */
+/* Every node takes writes, and says so. So none lists the others as replicas, which would lead to more masters. */
 static void test_every_node_is_a_master(void **state)
 {
     (void)state;
     struct fixture f = begin();
     ASK("SET a 1", "+OK\r\n");
-    HAS("INFO replication", "role:master\r\nconnected_slaves:1\r\n"
-                            "slave0:ip=127.0.0.1,port=7002,state=online,offset=1,lag=0\r\nmaster_failover_state:");
-    ASK("ROLE", "*3\r\n$6\r\nmaster\r\n:1\r\n*1\r\n*3\r\n$9\r\n127.0.0.1\r\n$4\r\n7002\r\n$1\r\n1\r\n");
-    f.w.node->follower = true;
-    for (int i = 0; i < 2; i++) {
+    for (int i = 0; i < 3; i++) {
+        f.w.node->follower = i > 0;
+        f.w.node->leaderless = i > 1;
         HAS("INFO replication", "role:master\r\nconnected_slaves:1\r\nmaster_failover_state:");
         ASK("ROLE", "*3\r\n$6\r\nmaster\r\n:1\r\n*0\r\n");
-        f.w.node->leaderless = true;
     }
     ASK("CONFIG GET *-read-only",
         "*4\r\n$17\r\nreplica-read-only\r\n$2\r\nno\r\n$15\r\nslave-read-only\r\n$2\r\nno\r\n");

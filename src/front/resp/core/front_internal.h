@@ -655,25 +655,10 @@ enum client_mode cluster_mode_of(const struct connection *connection);
 bool cluster_speaks_for_itself(const struct connection *connection);
 
 /* topology/front_member.c */
-struct front_member {
-    uint32_t node;
-    struct span host, port; /* for clients; empty while the node has not said them */
-    struct span tls_port;
-    bool connected;
-    bool followed; /* this node knows how far it is: stored_index */
-    uint64_t stored_index;
-    int64_t silent_s; /* since it was last heard */
-};
-/* The next other member from *place (0 first) on; false behind the last. */
 /* A node's host as this client reaches it. What a node has for clients may be every address of its machine, or one that
  * is of use on its machine alone: then it is where the client reached this node. */
 struct span front_host_for(const struct connection *connection, struct span host);
-bool front_member_next(const struct front *front, uint32_t *place, struct front_member *out);
-/* Its port of the kind by which that client came. */
-struct span front_member_port(const struct connection *connection, const struct front_member *member);
-/* Those that are connected, the one not counted that takes the writes: what WAIT can reach. */
+/* The other members that are connected, the one not counted that takes the writes: what WAIT can reach. */
 uint32_t front_replica_count(const struct front *front);
-/* The next of them that is connected and of which it is known how far it is. */
-bool front_replica_next(const struct front *front, uint32_t *place, struct front_member *out);
 
 #endif

@@ -239,14 +239,8 @@ static void section_stats(struct front *front, struct buffer *out)
 static void section_replication(struct front *front, struct buffer *out)
 {
     struct node_group_status status = group_status(front);
-    uint32_t count = front_within_copies(front, front_replica_count(front)), number = 0, place = 0;
-    front_print(out, "# Replication\r\nrole:master\r\nconnected_slaves:%u\r\n", count);
-    struct front_member member;
-    while (number < count && front_replica_next(front, &place, &member))
-        front_print(out, "slave%u:ip=%.*s,port=%.*s,state=online,offset=%llu,lag=%lld\r\n", number++,
-                    (int)member.host.size, (const char *)member.host.data, (int)member.port.size,
-                    (const char *)member.port.data, (unsigned long long)member.stored_index,
-                    (long long)member.silent_s);
+    front_print(out, "# Replication\r\nrole:master\r\nconnected_slaves:%u\r\n",
+                front_within_copies(front, front_replica_count(front)));
     front_print(out,
                 "master_failover_state:no-failover\r\nmaster_repl_offset:%llu\r\nsecond_repl_offset:-1\r\n"
                 "repl_backlog_active:0\r\n",

@@ -37,7 +37,7 @@ void front_time(struct front_call *call, struct buffer *reply)
     (void)reply_bulk(reply, span_of(digits, number_print_i64(digits, wall_us % 1000000)));
 }
 
-/* Redis' form for a master: how far the log is, and the replicas. */
+/* Redis' form for a master: how far the log is, and no replicas (core/topology/front_member.c). */
 void front_role(struct front_call *call, struct buffer *reply)
 {
     if (cluster_reply_role(call->connection, reply))
@@ -49,22 +49,10 @@ void front_role(struct front_call *call, struct buffer *reply)
     const struct front *front = call->front;
     struct node_group_status status = {0};
     (void)node_group_status(front->node, 0, &status);
-    struct front_member member;
-    uint32_t count = 0;
-    for (uint32_t place = 0; front_replica_next(front, &place, &member);)
-        count++;
-    count = front_within_copies(front, count);
     (void)reply_array(reply, 3);
     (void)reply_bulk(reply, span_string("master"));
     (void)reply_integer(reply, (int64_t)status.member.commit_index);
-    (void)reply_array(reply, count);
-    for (uint32_t place = 0; count > 0 && front_replica_next(front, &place, &member); count--) {
-        char digits[NUMBER_INTEGER_SIZE_MAX];
-        (void)reply_array(reply, 3);
-        (void)reply_bulk(reply, member.host);
-        (void)reply_bulk(reply, front_member_port(call->connection, &member));
-        (void)reply_bulk(reply, span_of(digits, number_print_u64(digits, member.stored_index)));
-    }
+    (void)reply_array(reply, 0);
 }
 
 /* ---- LOCKSTEP STATUS ---- */

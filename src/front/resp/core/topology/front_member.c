@@ -1,8 +1,6 @@
 /* The nodes of the group `default` in the words of Redis' clients. Every node takes writes, so each one calls itself a
- * master, and the other members, which hold copies of what it takes, its replicas. How far a member has stored the log
- * is known to the node that orders alone; elsewhere members are counted, and not listed with a figure that would be
- * wrong. */
-#include "base/time.h"
+ * master, and counts the other members, which hold copies of what it takes, as its replicas. It does not list them in
+ * INFO or ROLE: a client that followed such a list would find more masters. */
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/core/topology/front_copies.h"
@@ -29,38 +27,12 @@ struct span front_host_for(const struct connection *connection, struct span host
     return anywhere || (is_near(host) && local.size > 0 && !is_near(local)) ? local : host;
 }
 
-bool front_member_next(const struct front *front, uint32_t *place, struct front_member *out)
-{
-    struct node_peer_status peer;
-    do {
-        if (!node_peer_status(front->node, (*place)++, &peer))
-            return false;
-    } while (peer.client || !route_is_member(&front->access, 0, peer.node));
-    *out = (struct front_member){.node = peer.node, .connected = peer.connected};
-    front_split_address(peer.tls_address, &out->host, &out->tls_port);
-    front_split_address(peer.client_address, &out->host, &out->port);
-    if (peer.plain_closed)
-        out->port = span_string("");
-    out->silent_s = peer.last_heard_ns > 0 ? (front->now_ns - peer.last_heard_ns) / NS_PER_S : 0;
-    struct member_progress progress;
-    for (uint32_t i = 0; !out->followed && node_member_progress(front->node, 0, i, &progress); i++) {
-        out->followed = progress.node == peer.node;
-        out->stored_index = progress.stored_index;
-    }
-    return true;
-}
-
-struct span front_member_port(const struct connection *connection, const struct front_member *member)
-{
-    return connection->tls ? member->tls_port : member->port;
-}
-
 uint32_t front_replica_count(const struct front *front)
 {
-    uint32_t count = 0, place = 0;
-    struct front_member member;
-    while (front_member_next(front, &place, &member))
-        count += member.connected;
+    uint32_t count = 0;
+    struct node_peer_status peer;
+    for (uint32_t place = 0; node_peer_status(front->node, place, &peer); place++)
+        count += peer.connected && !peer.client && route_is_member(&front->access, 0, peer.node);
     bool outside = !node_can(front->node)->join_cluster || !route_is_member(&front->access, 0, node_id(front->node));
     return outside && count > 0 ? count - 1 : count; /* then one of those is the master */
 }
@@ -87,18 +59,4 @@ uint32_t front_within_copies(const struct front *front, uint32_t replicas)
             replicas = copies - 1;
     }
     return replicas;
-}
-
-bool front_replica_next(const struct front *front, uint32_t *place, struct front_member *out)
-{
-    if (!node_can(front->node)->trust_one_member)
-        return false;
-    while (front_member_next(front, place, out)) {
-        /* It counts as a replica for all clients, whichever port it has. */
-        out->port = out->port.size > 0 ? out->port : out->tls_port;
-        out->tls_port = out->tls_port.size > 0 ? out->tls_port : out->port;
-        if (out->connected && out->followed)
-            return true;
-    }
-    return false;
 }
