@@ -402,6 +402,22 @@ def dropped_folders(site):
     assert foreign.exists()
 
 
+def refused_deletions(site):
+    """A save does not wait for them, whether or not it knows the store's words for the refusal."""
+    port, double, save = begin(site)
+    succeeds(*save)
+    double.objects.update({f"lockstep-writer-{number:016x}": b"old" for number in range(1, 100)})
+    for fate, reason, most in ("denied", "AccessDenied", 16), ("lost", "Mishap", 4 * 16):
+        double.fate = lambda method, key, fate=fate: fate if method == "DELETE" else "served"
+        ask(port, "SET", "number", most)
+        done = attempt(*save)
+        assert done.returncode == 0 and reason in done.stderr and "left for a later save" in done.stderr, done
+        assert 0 < double.fates[fate] <= most and restored_value(double.remote, "number") == most, double.fates
+    double.fate = lambda method, key: "served"
+    succeeds(*save)
+    assert sum(name.startswith("lockstep-writer") for name in double.objects) == 1
+
+
 def held_full_save(site, restarts):
     """The node replaces its checkpoint while the store holds a part of it up. Returns the bytes that were sent."""
     port, double, save = begin(site)
@@ -460,7 +476,7 @@ def make_stored(folder):
 
 
 TESTS = [outage, mishaps, late_objects, rotating_follower, two_savers, unread_file, stored_format, temporary_files,
-         long_history, lost_lookups, unrouted_requests, dropped_folders]
+         long_history, lost_lookups, unrouted_requests, dropped_folders, refused_deletions]
 
 if __name__ == "__main__":
     isolate()

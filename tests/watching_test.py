@@ -158,6 +158,8 @@ def a_cluster_falls_apart(folder):
         status, text = three.get("/readyz")
         assert status == 503 and "[-]linearizable_read failed" in text, text
         assert three.get("/livez") == (200, "ok\n")
+        statuses = [three.get(path, method="OPTIONS")[0] for path in ("/readyz", "/livez", "/", "/x")]
+        assert statuses == [503, 200, 200, 404], statuses
         assert metric(three, 'has_leader{group="default",protocol="raft"}') == 0
 
 
@@ -302,6 +304,9 @@ def the_http_port_has_limits(folder):
                                 b"GET /diagram?&&seconds=%36%301&%00=% HTTP/1.1\r\n\r\n": 400,
                                 b"GET /livez HTTP/1.1\r\nCookie: " + b"a" * 30000 + b"\r\n\r\n": 200,
                                 b"GET /livez HTTP/1.1\r\nCookie: " + b"a" * 40000: 431,
+                                b"GET http://localhost:1/livez?verbose HTTP/1.1\r\n\r\n": 200,
+                                b"GET http://other.example/overview HTTP/1.1\r\nHost: localhost\r\n\r\n": 403,
+                                b"OPTIONS * HTTP/1.1\r\n\r\n": 200,
                                 b"PUT / HTTP/1.1\r\nContent-Length: 99999\r\n\r\n" + b"a" * 99999: 405}.items():
             assert ask(request).startswith(b"HTTP/1.1 %d " % status), request[:50]
         assert ask(b"GET /%6civez?a=b&verb%6Fse HTTP/1.1\r\n\r\n").endswith(b"\r\n\r\n[+]loop ok\nok\n")

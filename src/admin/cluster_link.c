@@ -91,11 +91,11 @@ enum cluster_outcome cluster_judge(struct cluster_link *link, const struct resp_
     enum cluster_outcome outcome = outcome_of_error(link);
     const char *advice = "";
     if (outcome == CLUSTER_BAD_TLS)
-        return cluster_fail(link, outcome, "%s takes TLS only; connect with --tls", link->address);
+        return cluster_fail(link, outcome, "%s takes TLS only; set LOCKSTEP_CLI_TLS=yes", link->address);
     if (outcome == CLUSTER_UNKNOWN)
         advice = "; it is not lockstep, or needs an upgrade";
     else if (link->login.from_environment && cluster_error_is(link, "NOAUTH"))
-        advice = " Put the password into REDISCLI_AUTH, and a user into LOCKSTEP_CLI_USER or --user.";
+        advice = " Put the password into REDISCLI_AUTH, and a user into LOCKSTEP_CLI_USER.";
     return cluster_fail(link, outcome, "%.100s answers: %.320s%s", link->address, link->error, advice);
 }
 

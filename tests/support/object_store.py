@@ -75,6 +75,7 @@ class Double(http.server.ThreadingHTTPServer):
     served    as it should be
     lost      it fails, and has no effect
     unrouted  it gets the 404 of a proxy without a backend, and has no effect
+    denied    it gets AccessDenied, and has no effect
     forgotten it succeeds, and has no effect
     unsure    it fails, and takes effect
     late      it fails, and takes effect when `land` is called
@@ -171,6 +172,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             found = double.objects.get(key) if key else double.listing(prefix, query.get("delimiter", ""))
         if fate == "unrouted":
             self.answer(404, b"no such route\n")
+        elif fate == "denied":
+            self.answer(403, b"<Error><Code>AccessDenied</Code><Message>that is not allowed</Message></Error>")
         elif fate not in ("served", "forgotten", "repeated"):
             # With this status rclone does not repeat the request by itself, so lockstep has to.
             self.answer(418, b"<Error><Code>Mishap</Code><Message>the request has failed</Message></Error>")

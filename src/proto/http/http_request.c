@@ -87,6 +87,30 @@ static int on_value(llhttp_t *parser, const char *data, size_t size)
     return keep_of_head(request, &request->value, data, size);
 }
 
+/* A whole URL as the target becomes a path, and its host takes the place of the header (RFC 9112, 3.2.2). */
+static int shorten_url(struct http_request *request)
+{
+    struct buffer *target = &request->target;
+    const char *text = (const char *)target->data;
+    size_t host = target->size > 7 && strncasecmp(text, "http://", 7) == 0    ? 7
+                  : target->size > 8 && strncasecmp(text, "https://", 8) == 0 ? 8
+                                                                              : 0;
+    size_t path = host;
+    if (host == 0)
+        return 0;
+    while (path < target->size && text[path] != '/' && text[path] != '?')
+        path++;
+    if (path == host || memchr(text + host, '@', path - host) != NULL)
+        return fail(request, HTTP_STATUS_BAD_REQUEST);
+    buffer_clear(&request->host);
+    if (keep(request, &request->host, text + host, path - host) != 0)
+        return -1;
+    if (path == target->size || text[path] == '?')
+        target->data[--path] = '/';
+    buffer_consume(target, path);
+    return 0;
+}
+
 static int on_head(llhttp_t *parser)
 {
     struct http_request *request = parser->data;
@@ -95,7 +119,7 @@ static int on_head(llhttp_t *parser)
         return fail(request, HTTP_STATUS_HTTP_VERSION_NOT_SUPPORTED);
     if ((parser->flags & F_CONTENT_LENGTH) != 0 && parser->content_length > request->body_size_max)
         return fail(request, HTTP_STATUS_PAYLOAD_TOO_LARGE);
-    return 0;
+    return shorten_url(request);
 }
 
 static int on_body(llhttp_t *parser, const char *data, size_t size)

@@ -11,8 +11,8 @@ enum { HTTP_BODY_BYTES_MAX = 3 << 20 };
 
 struct http_request {
     llhttp_t parser;
-    struct buffer target, authorization, host, body;
-    struct buffer name, value; /* of the header that is being read */
+    struct buffer target, authorization, host, body; /* a whole URL is divided between `target` and `host` */
+    struct buffer name, value;                       /* of the header that is being read */
     size_t head_size, head_size_max;
     size_t body_size, body_size_max; /* the second begins as HTTP_BODY_BYTES_MAX, and the owner may change it */
     bool after_return;               /* the last byte of the head was a carriage return */

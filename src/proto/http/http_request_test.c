@@ -60,8 +60,29 @@ static void each_case_is_read_in_pieces_of_any_size(void **state)
     }
 }
 
+static void a_whole_url_is_divided_into_host_and_path(void **state)
+{
+    (void)state;
+    static const char *const urls[][3] = {{"http://a:1/b?c=/", "a:1", "/b?c=/"}, {"HTTPS://[::1]", "[::1]", "/"},
+                                          {"http://a?b", "a", "/?b"},            {"/http://a/", "other", "/http://a/"},
+                                          {"http://user@a/"},                    {"http:///b"}};
+    static _Alignas(HEAP_ALIGNMENT) char region[64 << 10];
+    struct http_request request;
+    http_request_init(&request, heap_init(region, sizeof region), 96);
+    for (size_t i = 0; i < sizeof urls / sizeof urls[0]; i++) {
+        const char *const parts[] = {"GET ", urls[i][0], " HTTP/1.1\r\nHost: other\r\n\r\n"};
+        for (size_t part = 0; part < 3; part++)
+            (void)http_request_read(&request, span_string(parts[part]));
+        assert_int_equal(request.failure, urls[i][1] != NULL ? 0 : HTTP_STATUS_BAD_REQUEST);
+        assert_true(request.failure != 0 || (span_equal(buffer_span(&request.host), span_string(urls[i][1])) &&
+                                             span_equal(buffer_span(&request.target), span_string(urls[i][2]))));
+        http_request_clear(&request);
+    }
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(each_case_is_read_in_pieces_of_any_size)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(each_case_is_read_in_pieces_of_any_size),
+                                       cmocka_unit_test(a_whole_url_is_divided_into_host_and_path)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

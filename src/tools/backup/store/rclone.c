@@ -14,6 +14,7 @@ enum { WORDS_MAX = 24, WHY_SIZE = 700, POLL_MS = 5, WARN_S = 60, PAUSE_MS_MIN = 
 /* How long a run may show no progress: at first a third of the patience, within the first two, and then ever longer. */
 enum { SILENCE_S_MIN = 5, SILENCE_S = 20, SILENCE_S_MAX = 600 };
 enum { ROOT_TRIES = 5 }; /* before a mistyped bucket is reported, which takes 1.5 s */
+enum { DELETION_TRIES = 4, FIRST_PATHS = 16 };
 enum { STATUS_NO_FOLDER = 3, STATUS_NO_OBJECT, STATUS_HUNG = -1 }; /* the first two are rclone's */
 
 struct request {
@@ -187,11 +188,23 @@ static void take_last_message(const char *said, char out[WHY_SIZE])
     out[size] = '\0';
 }
 
+/* The summary of a deletion only counts the failures. The message before it has the reason for one of them. */
+static void drop_count_of_failures(char *said)
+{
+    char *count = strstr(said, "Attempt 1/1 failed with");
+    if (count == NULL || strstr(said, "Couldn't delete") == NULL)
+        return;
+    while (count > said && count[-1] != '\n')
+        count--;
+    *count = '\0';
+}
+
 static void explain(const struct rclone *rclone, const struct request *request, int status, struct buffer *errors,
                     struct tries *tries)
 {
     store_address_hide(&rclone->address, errors);
     moving_append(errors, span_of("", 1));
+    drop_count_of_failures((char *)errors->data);
     take_last_message((const char *)errors->data, tries->why);
     tries->advice = advice_for(request, tries->why);
     if (status == CHILD_NOT_STARTED) {
@@ -230,7 +243,8 @@ static bool may_repeat(struct rclone *rclone, const struct request *request, str
                                                    : "Check the remote's endpoint and the network";
     if (is_hopeless && !request->may_fail && !rclone->waiting->is_endless)
         moving_fail("cannot %s %s: %s. %s", request->action, name, tries->why, advice);
-    bool repeats = !is_hopeless || !request->may_fail;
+    bool repeats = !request->may_fail || (!is_hopeless && tries->failures + 1 < DELETION_TRIES);
+    rclone->deletions_fail |= !repeats;
     if (!repeats || clock_monotone_ns() >= tries->warn_ns) {
         moving_warn("cannot %s %s: %s. %s", request->action, name, tries->why,
                     repeats ? "It is tried again" : "That is left for a later save");
@@ -313,7 +327,7 @@ static void tell_recovery(const struct tries *tries)
 static bool ask(struct rclone *rclone, const struct request *request)
 {
     struct tries tries = tries_begin(rclone);
-    bool done = ask_until_answered(rclone, request, &tries);
+    bool done = !(request->may_fail && rclone->deletions_fail) && ask_until_answered(rclone, request, &tries);
     if (done)
         tell_recovery(&tries);
     return done;
@@ -415,12 +429,18 @@ void rclone_delete_empty(struct rclone *rclone, const char *folder)
     (void)ask(rclone, &(struct request){"delete", folder, {"rmdirs"}, .may_miss = true, .may_fail = true});
 }
 
+/* The paths pile up in a store that refuses to delete, so a few of them go first. */
 void rclone_delete_listed(struct rclone *rclone, struct span paths)
 {
-    (void)ask(rclone, &(struct request){"delete old claims in",
-                                        "",
-                                        {"delete", "--files-from-raw=-", "--max-depth=1"},
-                                        .input = paths,
-                                        .may_miss = true,
-                                        .may_fail = true});
+    size_t size = 0;
+    for (int lines = 0; size < paths.size && lines < FIRST_PATHS; size++)
+        lines += paths.data[size] == '\n';
+    const struct span parts[] = {span_of(paths.data, size), span_from(paths, size)};
+    for (size_t i = 0; i < 2 && parts[i].size > 0; i++)
+        (void)ask(rclone, &(struct request){"delete old claims in",
+                                            "",
+                                            {"delete", "--files-from-raw=-", "--max-depth=1"},
+                                            .input = parts[i],
+                                            .may_miss = true,
+                                            .may_fail = true});
 }

@@ -17,6 +17,7 @@ struct rclone {
     const struct medium_waiting *waiting;
     int64_t meanwhile_ns; /* when that was last called */
     bool has_answered;    /* so its bucket or directory exists */
+    bool deletions_fail;  /* one was given up, so no more are tried until the owner resets this */
     struct buffer answer; /* of the last request, with a zero behind it */
 };
 
@@ -37,7 +38,7 @@ void rclone_put(struct rclone *rclone, const char *path, struct span bytes);
 /* Copies those objects, from two levels, into a local directory, many at a time. */
 void rclone_fetch(struct rclone *rclone, const char *folder, const char *pattern, const char *directory);
 
-/* The requests for deleting only warn if they fail. */
+/* The requests for deleting are tried a few times at most, and only warn if they fail. */
 
 /* As rclone_list with RCLONE_FOLDERS. NULL also if it has failed. */
 char *rclone_list_to_delete(struct rclone *rclone, const char *folder);

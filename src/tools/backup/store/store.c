@@ -201,6 +201,7 @@ static void delete_file(struct store *store, const char *file)
 static void sweep(struct store *store, uint64_t own_cluster, struct listing *listing)
 {
     char *rest = as_text(&listing->dropped);
+    store->rclone.deletions_fail = false;
     for (const char *file; (file = strsep(&rest, "\n")) != NULL;) {
         int64_t time_ns;
         uint64_t cluster;

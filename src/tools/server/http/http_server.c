@@ -71,6 +71,7 @@ static size_t receive(const struct http_call *call, void *bytes, size_t size, in
 void http_respond(const struct http_call *call, enum llhttp_status status, const char *type, struct span body)
 {
     char date[40], head[512];
+    bool tells_methods = status == HTTP_STATUS_METHOD_NOT_ALLOWED || call->method == HTTP_OPTIONS;
     (void)strftime(date, sizeof date, "%a, %d %b %Y %T GMT", gmtime_r(&(time_t){time(NULL)}, &(struct tm){0}));
     snprintf(head, sizeof head,
              "HTTP/1.1 %d %s\r\nDate: %s\r\nConnection: close\r\nContent-Type: %s\r\nCache-Control: no-store\r\n"
@@ -78,7 +79,7 @@ void http_respond(const struct http_call *call, enum llhttp_status status, const
              (int)status, http_status_text(status), date, type,
              status == HTTP_STATUS_UNAUTHORIZED ? "WWW-Authenticate: Basic realm=\"lockstep\", charset=\"UTF-8\"\r\n"
                                                 : "",
-             status == HTTP_STATUS_METHOD_NOT_ALLOWED ? "Allow: GET, HEAD\r\n" : "", body.size);
+             tells_methods ? "Allow: GET, HEAD, OPTIONS\r\n" : "", body.size);
     if (send_all(call, span_string(head)) && call->method != HTTP_HEAD)
         (void)send_all(call, body);
 }

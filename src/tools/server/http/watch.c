@@ -15,19 +15,26 @@ enum { SURVEYS_MAX = 4, DIAGRAMS_MAX = 1, DESCRIPTORS_A_SURVEY = 16 };
 static const struct {
     const char *path;
     page_writer *write;
+    bool is_probe;
 } pages[] = {
-    {"/livez", page_livez},         {"/readyz", page_readyz},       {"/metrics", page_metrics},
-    {"/", page_dashboard},          {"/overview", page_overview},   {"/diagram", page_diagram},
-    {"/dashboard.css", page_style}, {"/dashboard.js", page_script}, {"/can-stop", page_can_stop},
+    {"/livez", page_livez, true},          {"/readyz", page_readyz, true},        {"/can-stop", page_can_stop, true},
+    {"/", page_dashboard, false},          {"/overview", page_overview, false},   {"/diagram", page_diagram, false},
+    {"/dashboard.css", page_style, false}, {"/dashboard.js", page_script, false}, {"/metrics", page_metrics, false},
 };
 
+/* HAProxy's checks ask with OPTIONS and look at the status, so a probe answers that like GET. */
 static unsigned write_page(struct page *page)
 {
-    if (page->call->method != HTTP_GET && page->call->method != HTTP_HEAD)
+    bool asks_options = page->call->method == HTTP_OPTIONS;
+    if (page->call->method != HTTP_GET && page->call->method != HTTP_HEAD && !asks_options)
         return page_refuse(page, HTTP_STATUS_METHOD_NOT_ALLOWED, "nothing can be changed here: use GET");
+    if (asks_options && strcmp(page->call->path, "*") == 0)
+        return HTTP_STATUS_OK;
     for (size_t i = 0; i < sizeof pages / sizeof pages[0]; i++) {
         if (strcmp(pages[i].path, page->call->path) != 0)
             continue;
+        if (asks_options && !pages[i].is_probe)
+            return HTTP_STATUS_OK;
         page->look = lookout_look(page->watch->lookout);
         unsigned status = pages[i].write(page);
         look_free(&page->look);
