@@ -67,7 +67,7 @@ static bool uses_websocket(const struct front_request *request)
 
 static bool encode(const struct front_request *request, struct buffer *out)
 {
-    static const char handshake[] = "GET /mqtt HTTP/1.1\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
+    static const char handshake[] = "GET /mqtt HTTP/1.1\r\nHost: a\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
                                     "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Version: 13\r\n"
                                     "Sec-WebSocket-Protocol: mqtt\r\n\r\n";
     if (!uses_websocket(request))

@@ -7,7 +7,7 @@
 enum {
     TURN_SWEEPS_MAX = 50,
     SILENT_SWEEPS_MAX = 15,
-    PROGRESS_BYTES = 4096, /* of a large packet, within so many sweeps */
+    PROGRESS_BYTES = 4096, /* of a large packet, within so many sweeps, and within its keep-alive */
 };
 
 size_t mqtt_claim_needed(const struct mqtt_connection *connection)
@@ -64,8 +64,11 @@ struct mqtt_connection *mqtt_next_to_claim(const struct mqtt_front *front)
 
 void mqtt_note_progress(struct mqtt_connection *connection, size_t size)
 {
-    if (connection->input.size % PROGRESS_BYTES + size >= PROGRESS_BYTES)
-        connection->silent_sweeps = 0;
+    if (connection->input.size % PROGRESS_BYTES + size < PROGRESS_BYTES)
+        return;
+    connection->silent_sweeps = 0;
+    if (connection->phase == MQTT_SERVED) /* a client on a slow link cannot ping in the middle of a packet */
+        mqtt_set_patience(connection, connection->patience_ns);
 }
 
 void mqtt_review_claim(struct mqtt_connection *connection, bool wants_memory)
@@ -110,7 +113,8 @@ void mqtt_watched(void *state, const struct stream_state *stream)
     if (connection->phase != MQTT_SERVED)
         return;
     size_t missing = (size_t)mqtt_packet_size(buffer_span(&connection->input)) - connection->input.size;
-    if (stream->bytes_max != connection->in_socket)
+    size_t grain = stream->bytes_max < missing ? PROGRESS_BYTES : 1;
+    if (stream->bytes_max / grain != connection->in_socket / grain)
         mqtt_set_patience(connection, connection->patience_ns);
     connection->in_socket = stream->bytes_max;
     connection->could_send = stream->has_room;

@@ -189,6 +189,8 @@ static bool tell_why(struct mqtt_connection *connection, uint8_t reason, const c
 {
     enum mqtt_type type = connection->phase == MQTT_SERVED ? MQTT_DISCONNECT : MQTT_CONNACK;
     struct mqtt_packet packet = {.type = (uint8_t)type, .reason = old_return_code(reason)};
+    if (connection->websocket != NULL)
+        mqtt_websocket_note_end(connection, reason, why);
     if (connection->version == 0 && reason != MQTT_BAD_VERSION)
         return false;
     if (connection->version != MQTT_5)
@@ -375,6 +377,8 @@ static size_t take_packets(struct mqtt_connection *connection, struct span bytes
         connection->front->requests++;
         (void)span_take(&rest, (size_t)size);
     }
+    if (rest.size < bytes.size && connection->phase == MQTT_SERVED)
+        mqtt_set_patience(connection, connection->patience_ns);
     return connection->phase == MQTT_ENDING ? bytes.size : bytes.size - rest.size;
 }
 
@@ -397,8 +401,6 @@ void mqtt_receive_packets(struct mqtt_connection *connection, struct span bytes)
     front->received_bytes += bytes.size;
     if (connection->phase == MQTT_ENDING)
         return;
-    if (connection->phase == MQTT_SERVED)
-        mqtt_set_patience(connection, connection->patience_ns);
     bool continues = connection->input.size > 0;
     if (!continues)
         (void)span_take(&bytes, take_packets(connection, bytes));
@@ -472,7 +474,10 @@ static void time_out(struct mqtt_connection *connection)
     } else if (connection->paused.next != NULL && !connection->could_send) {
         mqtt_set_patience(connection, connection->patience_ns);
     } else {
-        mqtt_fail(connection, MQTT_KEEP_ALIVE_OVER, "the client has sent nothing for 1.5 times its keep-alive");
+        mqtt_fail(connection, MQTT_KEEP_ALIVE_OVER,
+                  connection->input.size == 0
+                      ? "the client has sent nothing for 1.5 times its keep-alive"
+                      : "the client has sent neither a whole packet nor 4 KiB in 1.5 times its keep-alive");
     }
 }
 

@@ -261,6 +261,8 @@ void mqtt_websocket_receive(struct mqtt_connection *connection, struct span byte
 struct span mqtt_websocket_output(struct mqtt_connection *connection);
 void mqtt_websocket_output_sent(struct mqtt_connection *connection, size_t size);
 bool mqtt_websocket_closing(const struct mqtt_connection *connection);
+/* The node ends the connection for that reason of MQTT. */
+void mqtt_websocket_note_end(struct mqtt_connection *connection, uint8_t reason, const char *why);
 /* Its client has had enough time to read. */
 void mqtt_websocket_give_up(struct mqtt_connection *connection);
 
@@ -312,8 +314,10 @@ void mqtt_owned_by_another(struct mqtt_connection *connection, const struct brok
 size_t mqtt_input_bytes_max(const struct mqtt_connection *connection);
 /* True if it has none, too. */
 bool mqtt_may_leave_will(const struct mqtt_connection *connection);
-/* Only the server may publish there (MQTT 5, section 4.7.2). */
+/* Only the server may publish there (MQTT 5, section 4.7.2), and a bridge its own state. */
 bool mqtt_is_system_topic(struct span topic);
+/* The client identifier of the bridge whose state has that topic. Empty: it is no such topic. */
+struct span mqtt_bridge_of(struct span topic);
 /* False: its user has been deleted or switched off, and the connection is ended. */
 bool mqtt_has_user(struct mqtt_connection *connection);
 /* For a connection that has a user. `op` is OP_PUBLISH or OP_SUBSCRIBE, and `name` a topic or a filter. */

@@ -39,10 +39,24 @@ bool mqtt_is_system_topic(struct span topic)
            (topic.size == size || topic.data[size] == '/');
 }
 
+struct span mqtt_bridge_of(struct span topic)
+{
+    size_t before = strlen(MQTT_BRIDGES_TOPIC "/"), behind = strlen("/state");
+    return mqtt_filter_matches(span_string(MQTT_BRIDGES_TOPIC "/+/state"), topic)
+               ? span_of(topic.data + before, topic.size - before - behind)
+               : span_string("");
+}
+
+/* A bridge of MQTT 5 does not say that it is one, so any client may. */
+static bool is_own_state(const struct mqtt_connection *connection, struct span topic)
+{
+    return connection->name.size > 0 && span_equal(mqtt_bridge_of(topic), buffer_span(&connection->name));
+}
+
 static struct denial denial_of(const struct mqtt_connection *connection, uint16_t op, const struct span *name)
 {
     const struct known_user *user = connection->place.user;
-    if (op == OP_PUBLISH && mqtt_is_system_topic(*name))
+    if (op == OP_PUBLISH && mqtt_is_system_topic(*name) && !is_own_state(connection, *name))
         return (struct denial){.kind = DENIED_CHANNEL, .object = *name};
     if (!user->restricted)
         return (struct denial){.kind = DENIED_NOTHING};
@@ -373,7 +387,7 @@ bool mqtt_take_connect(struct mqtt_connection *connection, const struct mqtt_pac
         mqtt_fail(connection, MQTT_OVER_QUOTA, "the user has as many connections as its maxconnections allows");
         return true;
     }
-    /* Bridges leave a will under $SYS unless they are told not to, so that costs a client only its will. */
+    /* Bridges leave a will under $SYS unless they are told not to, so one that is forbidden is only dropped. */
     struct mqtt_packet admitted = *packet;
     admitted.has_will = packet->has_will && mqtt_judge(connection, OP_PUBLISH, packet->topic);
     if (packet->has_will && !admitted.has_will && !mqtt_is_system_topic(packet->topic))

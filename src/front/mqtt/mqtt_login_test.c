@@ -214,6 +214,23 @@ static void a_ping_that_waits_for_a_stopped_node_is_in_time(void **state)
     assert_true(kind->closing(connection));
 }
 
+static void only_a_packet_that_gets_on_keeps_its_client_alive(void **state)
+{
+    (void)state;
+    static const uint8_t start[] = {MQTT_PUBLISH << 4, 0x80, 0x80, 0x03, 0, 1, 't'}, piece[4096];
+    struct mqtt_connection *connection = kind->accept(rig.fronts[FAST], "127.0.0.1:1", "127.0.0.1:2", NULL);
+    say(connection, (struct mqtt_packet){.type = MQTT_CONNECT, .client = span_string("slow"), .keep_alive_s = 1});
+    pass(500);
+    assert_ptr_equal(kind->next_resumed(rig.fronts[FAST]), connection);
+    kind->receive(connection, span_of(start, sizeof start));
+    for (int i = 0; i < 10; i++) {
+        assert_int_equal(connection->phase, MQTT_SERVED);
+        kind->receive(connection, span_of(piece, i < 8 ? sizeof piece : 1));
+        pass(600);
+    }
+    assert_int_equal(connection->phase, MQTT_ENDING);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -223,6 +240,7 @@ int main(void)
         TEST(a_later_connect_takes_over_from_one_that_its_node_did_not_know_of),
         TEST(a_forwarded_connect_gets_time_for_its_round_trips),
         TEST(a_ping_that_waits_for_a_stopped_node_is_in_time),
+        TEST(only_a_packet_that_gets_on_keeps_its_client_alive),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -362,10 +362,11 @@ static void the_keep_alive_runs_while_a_waiting_client_could_send(void **state)
 {
     (void)state;
     struct mqtt_connection *waiting = waits_for_a_claim();
-    for (size_t bytes = 1; bytes <= 5; bytes++)
-        watch((struct stream_state){.bytes_max = bytes, .has_room = true}, 1000);
+    for (size_t pieces = 1; pieces <= 5; pieces++)
+        watch((struct stream_state){.bytes_max = pieces << 12, .has_room = true}, 1000);
     assert_int_equal(waiting->phase, MQTT_SERVED);
-    watch((struct stream_state){.bytes_max = 5, .has_room = true}, 1500);
+    for (size_t bytes = 1; bytes <= 3; bytes++)
+        watch((struct stream_state){.bytes_max = (5 << 12) + bytes, .has_room = true}, 500);
     hears(waiting, MQTT_DISCONNECT, MQTT_KEEP_ALIVE_OVER);
 }
 

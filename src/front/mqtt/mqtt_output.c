@@ -137,7 +137,8 @@ static void send_message(struct mqtt_connection *connection, const struct broker
     struct mqtt_front *front = connection->front;
     const struct broker_message *message = &event->message;
     /* The broker's stored data may hold a client's message under $SYS. */
-    if (!mqtt_may(connection, OP_SUBSCRIBE, message->topic) || mqtt_is_system_topic(message->topic) ||
+    if (!mqtt_may(connection, OP_SUBSCRIBE, message->topic) ||
+        (mqtt_is_system_topic(message->topic) && mqtt_bridge_of(message->topic).size == 0) ||
         (message->qos == 0 && !event->is_asked_for && is_behind(connection, message, found != NULL))) {
         skip(connection, event);
         return;

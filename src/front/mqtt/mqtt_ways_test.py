@@ -78,6 +78,7 @@ class Test(unittest.TestCase):
         process = subprocess.Popen([program, *command[1:]], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         self.addCleanup(process.wait)
         self.addCleanup(process.terminate)
+        return process
 
 
 class WebSocket(Test):
@@ -109,8 +110,47 @@ class WebSocket(Test):
         greeting = client.greeting()
         client.socket.sendall(frame(greeting[:3], 0x02) + frame(b"hi", 0x89) + frame(greeting[3:], 0x80))
         self.assertEqual(client.file.read(10), b"\x8a\2hi" + b"\x82\4\x20\2\0\0")
-        client.socket.sendall(frame(b"text", 0x81))
-        self.assertEqual(client.file.read()[0], 0x88)
+
+    def joined(self):
+        client = self.opened("https://shop.example")
+        client.socket.sendall(frame(client.greeting()))
+        self.assertEqual(client.file.read(6), b"\x82\4\x20\2\0\0")
+        return client
+
+    def test_each_way_of_closing_has_its_status(self):
+        def close(status, reason=b""):
+            return frame(status.to_bytes(2, "big") + reason, 0x88)
+        for sent, status in [
+                (frame(b"", 0x88), 1000), (close(1001, "größe".encode()), 1001), (close(4999), 4999),
+                (close(1000) + frame(b"late", 0x89), 1000), (frame(b"\xe0\0") + close(1000), 1000),
+                (frame(b"\3", 0x88), 1002), *((close(wrong), 1002) for wrong in (999, 1004, 1005, 1006, 1015, 5000)),
+                (close(1000, b"\xc3"), 1007), (frame(b"text", 0x81), 1003), (b"\x82\1a", 1002),
+                (frame(b"", 0xc2), 1002),
+                (frame(b"", 0x83), 1002), (frame(b"", 0x80), 1002), (frame(b"", 0x09), 1002), (b"\x82\xff\x80", 1002),
+                (frame(b"\0\0") + close(1000), 1002), (frame(b"\x30\xff\xff\xff\x7f") + close(1000), 1009)]:
+            client = self.joined()
+            client.socket.sendall(sent)
+            got = client.file.read()
+            self.assertEqual((got[0], got[1], int.from_bytes(got[2:4], "big")), (0x88, len(got) - 2, status), sent)
+
+    def test_the_node_says_why_it_closes_and_takes_the_answer(self):
+        client = self.joined()
+        client.socket.sendall(frame(client.greeting()))
+        kind, size = client.file.read(2)
+        self.assertEqual(kind, 0x88)
+        self.assertIn(b"must not send CONNECT", client.file.read(size))
+        client.socket.sendall(frame(b"\3\xea", 0x88))
+        self.assertEqual(client.file.read(), b"")
+
+    def test_the_handshake_is_checked(self):
+        for old, new, status in [(b"Host: a\r\n", b"", 400), (b"Connection: Upgrade", b"Connection: close", 400),
+                                 (b"HTTP/1.1", b"HTTP/1.0", 400), (b"jZQ==", b"jZQAA", 400), (b": 13", b": 8", 400),
+                                 (b"Connection: ", b"Connection: keep-alive, ", 101), (b"==\r", b"== \r", 101),
+                                 (b"GET /", b"GET http://a/mqtt", 101)]:
+            client = self.bare(port)
+            client.socket.sendall(upgrade("null", "chat, MQTT").replace(old, new))
+            head = head_of(client)
+            self.assertTrue(head.startswith(f"HTTP/1.1 {status}") and (status != 101 or ": MQTT\r" in head), new)
 
     def test_a_foreign_page_does_not_get_in_without_a_password(self):
         for origin in "https://other.example", "http://localhost.other.example":
@@ -129,11 +169,14 @@ class Mosquitto(Test):
     def test_a_bridge_with_default_settings_carries_messages_both_ways_once(self):
         near = free_ports(1)
         (folder / "bridge.conf").write_text(f"listener {near} {HOST}\nallow_anonymous true\n"
-                                            f"connection up\naddress {HOST}:{port}\ntopic site/# both 1\n")
+                                            f"connection up\naddress {HOST}:{port}\ntopic site/# both 1\n"
+                                            "remote_clientid north\n")
         sender = self.listener("site/#")
         sender.publish("site/config", b"kept", retain=True)
         sender.expect(PUBLISH)
-        self.start("mosquitto", "-c", str(folder / "bridge.conf"))
+        state = "$SYS/broker/connection/north/state"
+        monitor = self.listener("$SYS/broker/connection/+/state")
+        bridge = self.start("mosquitto", "-c", str(folder / "bridge.conf"))
         until("Mosquitto serves", lambda: is_serving(near), despite=OSError)
         first = self.listener("site/#", at=near)
         self.assertEqual(first.expect(PUBLISH).rest, b"kept")
@@ -142,6 +185,12 @@ class Mosquitto(Test):
         self.assertEqual(sender.expect(PUBLISH).rest, b"up")
         sender.publish("site/down", b"down")
         self.assertEqual([first.expect(PUBLISH).rest for _ in range(2)], [b"up", b"down"])
+        self.assertEqual(monitor.expect(PUBLISH).rest, b"1")
+        sender.publish(state, b"forged", qos=1)
+        until("another client is refused", lambda: (packet := sender.read()).kind == PUBACK and packet.reason == 0x87)
+        self.assertEqual(self.listener(state).expect(PUBLISH).rest, b"1")
+        bridge.kill()
+        self.assertEqual([monitor.expect(PUBLISH).rest, self.listener(state).expect(PUBLISH).rest], [b"0", b"0"])
 
     def test_clients_of_version_3_1_and_health_checks(self):
         common = ["-h", HOST, "-p", str(port), "-V", "31", "-q", "2"]

@@ -1,5 +1,8 @@
 /* MQTT inside a WebSocket (mqtt_front.h), on the same ports. Packets may begin and end anywhere in its frames. The
- * output is copied into a frame piece by piece, whenever the frame before has left. */
+ * output is copied into a frame piece by piece, whenever the frame before has left.
+ *
+ * The socket is closed when both sides have sent a CLOSE, since one that came later would reset it. It does not wait
+ * for a client that has broken the frames, or for longer than an ending connection may take. */
 #include <strings.h>
 
 #include "front/mqtt/mqtt_front.h"
@@ -12,7 +15,10 @@ struct mqtt_websocket {
     struct websocket_reader reader;
     struct buffer output;
     size_t sent;
-    bool is_open; /* the client has been accepted, and has not been sent the last frame */
+    size_t last_pong;             /* where that begins in the output */
+    struct websocket_close close; /* that is to be sent; empty: no reason is known */
+    bool is_open;                 /* the client has been accepted, and has not been sent the last frame */
+    bool is_read;                 /* the client has been accepted, and its CLOSE is still to come */
 };
 
 bool mqtt_websocket_open(struct mqtt_connection *connection)
@@ -42,7 +48,24 @@ void mqtt_websocket_give_up(struct mqtt_connection *connection)
 {
     buffer_free(&connection->websocket->output);
     connection->websocket->sent = 0;
-    connection->websocket->is_open = false;
+    connection->websocket->is_open = connection->websocket->is_read = false;
+}
+
+static void note_status(struct mqtt_websocket *websocket, uint16_t status, const char *why)
+{
+    if (websocket->close.size == 0)
+        websocket->close = websocket_close_of(status, why);
+}
+
+void mqtt_websocket_note_end(struct mqtt_connection *connection, uint8_t reason, const char *why)
+{
+    note_status(connection->websocket,
+                reason == MQTT_SHUTTING_DOWN                                ? WEBSOCKET_GOING_AWAY
+                : reason == MQTT_MALFORMED || reason == MQTT_PROTOCOL_ERROR ? WEBSOCKET_PROTOCOL_ERROR
+                : reason == MQTT_TOO_LARGE                                  ? WEBSOCKET_TOO_BIG
+                : reason == MQTT_UNAVAILABLE || reason == MQTT_BUSY         ? WEBSOCKET_TRY_LATER
+                                                                            : WEBSOCKET_POLICY,
+                why);
 }
 
 void mqtt_websocket_free(struct mqtt_connection *connection)
@@ -88,9 +111,21 @@ static void shake_hands(struct mqtt_connection *connection, struct span *bytes)
     else if (refusal != NULL)
         mqtt_fail(connection, MQTT_PROTOCOL_ERROR, refusal);
     else
-        websocket->is_open = true;
+        websocket->is_open = websocket->is_read = true;
     end_handshake(websocket);
     mqtt_mark_ready(connection);
+}
+
+/* A client that does not read gets an answer to its last ping, but not to each. */
+static void answer_ping(struct mqtt_connection *connection, struct span payload)
+{
+    struct mqtt_websocket *websocket = connection->websocket;
+    if (websocket->output.size >= 2 * PIECE_BYTES && websocket->last_pong >= 2 * PIECE_BYTES &&
+        websocket->last_pong >= websocket->sent)
+        websocket->output.size = websocket->last_pong;
+    websocket->last_pong = websocket->output.size;
+    if (websocket_write(&websocket->output, WEBSOCKET_PONG, payload))
+        mqtt_mark_ready(connection);
 }
 
 void mqtt_websocket_receive(struct mqtt_connection *connection, struct span bytes)
@@ -99,17 +134,21 @@ void mqtt_websocket_receive(struct mqtt_connection *connection, struct span byte
     uint8_t room[MQTT_SMALL_BYTES];
     if (websocket->handshake != NULL && connection->phase != MQTT_ENDING)
         shake_hands(connection, &bytes);
-    while (bytes.size > 0 && websocket->is_open && !connection->is_over && connection->phase != MQTT_ENDING) {
+    while (bytes.size > 0 && websocket->is_read) {
         struct websocket_news news = websocket_read(&websocket->reader, &bytes, room, sizeof room);
+        if (news.status != 0) {
+            note_status(websocket, news.status, news.fault != NULL ? news.fault : "");
+            websocket->is_read = false;
+            mqtt_mark_ready(connection);
+        }
         if (news.fault != NULL)
             mqtt_fail(connection, MQTT_PROTOCOL_ERROR, news.fault);
         else if (news.kind == WEBSOCKET_BINARY)
             mqtt_receive_packets(connection, news.bytes);
         else if (news.kind == WEBSOCKET_CLOSE)
             mqtt_input_over(connection);
-        else if (news.kind == WEBSOCKET_PING && websocket->output.size < 2 * PIECE_BYTES &&
-                 websocket_write(&websocket->output, WEBSOCKET_PONG, news.bytes))
-            mqtt_mark_ready(connection);
+        else if (news.kind == WEBSOCKET_PING && websocket->is_open)
+            answer_ping(connection, news.bytes);
     }
 }
 
@@ -117,7 +156,6 @@ void mqtt_websocket_receive(struct mqtt_connection *connection, struct span byte
 
 static void fill_frame(struct mqtt_connection *connection)
 {
-    static const uint8_t normal_end[] = {1000 >> 8, 1000 & 255};
     struct mqtt_websocket *websocket = connection->websocket;
     struct span piece = mqtt_output(connection);
     size_t most = mqtt_memory_is_plenty(connection->front) ? PIECE_BYTES : MQTT_KEPT_BYTES / 2;
@@ -126,7 +164,9 @@ static void fill_frame(struct mqtt_connection *connection)
         mqtt_output_sent(connection, piece.size);
     } else if (piece.size > 0 || connection->phase == MQTT_ENDING) {
         mqtt_lacks_memory(connection);
-        (void)websocket_write(&websocket->output, WEBSOCKET_CLOSE, span_of(normal_end, sizeof normal_end));
+        note_status(websocket, WEBSOCKET_NORMAL, "");
+        (void)websocket_write(&websocket->output, WEBSOCKET_CLOSE,
+                              span_of(websocket->close.bytes, websocket->close.size));
         websocket->is_open = false;
     }
 }
@@ -145,7 +185,7 @@ void mqtt_websocket_output_sent(struct mqtt_connection *connection, size_t size)
     websocket->sent += size;
     if (size == 0 || websocket->sent < websocket->output.size)
         return;
-    websocket->sent = websocket->output.size = 0;
+    websocket->sent = websocket->last_pong = websocket->output.size = 0;
     if (websocket->is_open && (mqtt_unsent(connection) > 0 || connection->phase == MQTT_ENDING))
         mqtt_mark_ready(connection);
     else if (websocket->output.capacity > MQTT_KEPT_BYTES)
@@ -154,5 +194,6 @@ void mqtt_websocket_output_sent(struct mqtt_connection *connection, size_t size)
 
 bool mqtt_websocket_closing(const struct mqtt_connection *connection)
 {
-    return connection->closing && !connection->websocket->is_open;
+    const struct mqtt_websocket *websocket = connection->websocket;
+    return connection->closing && !websocket->is_open && (!websocket->is_read || connection->is_over);
 }

@@ -17,13 +17,25 @@ enum websocket_opcode {
     WEBSOCKET_PONG,
 };
 
+/* Why a connection is closed (7.4.1, and IANA's registry). */
+enum websocket_status {
+    WEBSOCKET_NORMAL = 1000,
+    WEBSOCKET_GOING_AWAY,
+    WEBSOCKET_PROTOCOL_ERROR,
+    WEBSOCKET_WRONG_TYPE,
+    WEBSOCKET_NO_UTF8 = 1007,
+    WEBSOCKET_POLICY,
+    WEBSOCKET_TOO_BIG,
+    WEBSOCKET_TRY_LATER = 1013,
+};
+
 /* ---- the handshake ---- */
 
 struct websocket_handshake {
     struct http_request request; /* first */
     const char *const *protocols;
-    const char *chosen; /* among those; NULL: the client has offered none of them */
-    bool upgrades, has_version;
+    char chosen[16]; /* among those, as the client has spelt it; empty: it has offered none of them */
+    bool upgrades, connection_upgrades, has_version;
     char key[25];
     char origin[WEBSOCKET_ORIGIN_SIZE_MAX]; /* of a web page, perhaps cut */
 };
@@ -50,6 +62,7 @@ struct websocket_news {
     enum websocket_opcode kind; /* BINARY, CLOSE or PING; CONTINUATION: there is none yet */
     struct span bytes;          /* some of a message, or all of a control frame */
     const char *fault;          /* not NULL: the client has broken the protocol, and nothing more can be read */
+    uint16_t status;            /* with a fault or a CLOSE: that of the CLOSE that answers it */
 };
 
 /* Takes some of the bytes, which are not empty. Those of a message are unmasked into `room`. */
@@ -57,5 +70,12 @@ struct websocket_news websocket_read(struct websocket_reader *reader, struct spa
                                      size_t room_size);
 /* Appends one frame of less than 64 KiB. False: the heap is full. */
 bool websocket_write(struct buffer *out, enum websocket_opcode opcode, struct span payload);
+
+/* The payload of a CLOSE. */
+struct websocket_close {
+    uint8_t size, bytes[WEBSOCKET_CONTROL_SIZE_MAX];
+};
+/* It takes as much of the reason as is UTF-8 and fits. */
+struct websocket_close websocket_close_of(uint16_t status, const char *reason);
 
 #endif

@@ -181,5 +181,7 @@ bool mqtt_filters_overlap(struct span one, struct span other);
 bool mqtt_filter_is_shared(struct span filter, struct span *group, struct span *inner);
 /* For a filter that is not shared. */
 bool mqtt_filter_matches(struct span filter, struct span topic);
+/* Mosquitto's bridges tell whether they are connected under this, their client identifier, and "/state". */
+#define MQTT_BRIDGES_TOPIC "$SYS/broker/connection"
 
 #endif

@@ -303,6 +303,11 @@ bool broker_retained_system_topic(struct broker *broker, struct span *out)
     uint64_t rank = broker_rank(broker, ROW_RETAINED, key_of_text(span_string("$SYS/")));
     if (rank < items_count(row))
         *out = items_at(row, rank).key;
+    if (broker_speaks(broker, LEVEL_BRIDGE_STATES) && span_begins(*out, span_string(MQTT_BRIDGES_TOPIC "/"))) {
+        rank = broker_rank(broker, ROW_RETAINED, key_of_text(span_string(MQTT_BRIDGES_TOPIC "0"))); /* behind all those
+                                                                                                     */
+        *out = rank < items_count(row) ? items_at(row, rank).key : span_string("");
+    }
     return span_begins(*out, span_string("$SYS/"));
 }
 

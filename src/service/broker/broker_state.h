@@ -509,7 +509,8 @@ enum row_room broker_share_give_to_present(struct broker *broker, uint64_t rank,
                                            bool *is_used);
 void broker_retained_remove(struct broker *broker, struct span topic);
 /* Finds a retained topic under $SYS, from a release that let clients publish there. No client can read or delete it, so
- * ticks remove it. False: there is none, or the group may still have a node of such a release. */
+ * ticks remove it. The states of bridges stay. False: there is none, or the group may still have a node of such a
+ * release. */
 bool broker_retained_system_topic(struct broker *broker, struct span *out);
 /* The steps PUBLISH and PUBREL. False: it must wait for memory, and has changed nothing. */
 bool broker_take_publish(struct broker *broker, struct link link, uint64_t number, const struct broker_step *step);

@@ -655,6 +655,23 @@ static void retained_messages_under_sys_go_after_the_upgrade(void **state)
     assert_int_equal(rig_status(rig).messages, 3);
 }
 
+static void the_states_of_bridges_are_retained_from_their_level_on(void **state)
+{
+    static const char *const topics[] = {"$SYS/a", "$SYS/broker/connection/a/state", "$SYS/broker/connection/b/state",
+                                         "$SYS/broker/connection0", "$SYS/z"};
+    struct rig *rig = *state;
+    for (uint32_t level = LEVEL_BRIDGE_STATES - 1; level <= LEVEL_BRIDGE_STATES; level++) {
+        rig->delivery.level = level;
+        for (size_t i = 0; i < sizeof topics / sizeof *topics; i++) {
+            struct broker_step step = publishing(1, topics[i], "1", 0);
+            step.message.retain = true;
+            rig_step(rig, 1, step);
+        }
+        rig_wait(rig, 1);
+        assert_int_equal(rig_status(rig).retained, level == LEVEL_BRIDGE_STATES ? 2 : 0);
+    }
+}
+
 static void repeated_filters_are_refused_in_the_end_at_the_first_level(void **state)
 {
     enum { SIZE = 400000, FILTERS = 10000 };
@@ -791,6 +808,7 @@ int main(void)
         TEST(a_link_that_opens_again_has_no_connections),
         TEST(the_connections_of_a_dead_node_end_at_once_at_the_first_level),
         TEST(retained_messages_under_sys_go_after_the_upgrade),
+        TEST(the_states_of_bridges_are_retained_from_their_level_on),
         TEST(repeated_filters_are_refused_in_the_end_at_the_first_level),
         TEST(qos_0_needs_the_log_only_for_other_nodes),
         TEST(no_command_breaks_an_invariant),

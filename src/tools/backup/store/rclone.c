@@ -435,7 +435,7 @@ void rclone_delete_listed(struct rclone *rclone, struct span paths)
     size_t size = 0;
     for (int lines = 0; size < paths.size && lines < FIRST_PATHS; size++)
         lines += paths.data[size] == '\n';
-    const struct span parts[] = {span_of(paths.data, size), span_from(paths, size)};
+    const struct span parts[] = {span_of(paths.data, size), span_of(paths.data + size, paths.size - size)};
     for (size_t i = 0; i < 2 && parts[i].size > 0; i++)
         (void)ask(rclone, &(struct request){"delete old claims in",
                                             "",
