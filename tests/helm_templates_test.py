@@ -1,8 +1,10 @@
 #!/usr/bin/python3
-# test: long computes unsanitized
+# test: long unsanitized
 """What the Helm chart renders, and the slips in its values that it refuses. helm_test.py runs it."""
 import json
+import os
 import re
+import shutil
 import subprocess
 import tempfile
 from pathlib import Path
@@ -10,7 +12,10 @@ from pathlib import Path
 import yaml
 
 from support.conda import conda_program
+from support.ports import free_ports
 from support.program import PROGRAM, SOURCE
+from support.resp import ask
+from support.waiting import until
 
 HELM = conda_program("helm", "helm")
 CHART = Path(SOURCE, "packaging", "helm", "lockstep")
@@ -34,11 +39,15 @@ SLIPS = [
     ({"backup": {"enabled": True, "remote": "s3://bucket"}}, "REMOTE:PATH"),
     ({"backup": {"enabled": True, "remote": "s3:bucket"}}, "backup.remoteSecret"),
     ({"config": {"requirepass": "a"}}, "auth.existingSecret"), ({"config": {"peers": "1=a:1"}}, "the chart chooses"),
-    ({"config": {"init-without": "3"}}, "the chart chooses"), ({"config": {"Requirepass": "a"}}, "lower case")]
+    ({"config": {"init-without": "3"}}, "the chart chooses"), ({"config": {"Requirepass": "a"}}, "lower case"),
+    ({"enabled": False}, "condition"), ({"image": "lockstep:1\n"}, "image"),
+    ({"config": {"etcd-port": "2379 "}}, "etcd-port"),
+    ({"config": {"cluster-name": 1.10}}, "cluster-name"), ({"config": {"dns-port": 8081}}, "both have the number"),
+    ({"users": {"shop": {"rules": "+@all\r", "existingSecret": "a"}}}, "rules")]
 
 
 def helm(folder, *words, values=None):
-    return subprocess.run([HELM, *words, "--values=-", "--kube-version=1.31.0"], input=json.dumps(values or {}),
+    return subprocess.run([HELM, *words, "--values=-", "--kube-version=1.31.0"], input=yaml.safe_dump(values or {}),
                           env={"HOME": folder}, capture_output=True, text=True, check=False)
 
 
@@ -88,6 +97,78 @@ def the_node_takes_its_configuration(folder):
     subprocess.run([PROGRAM, "server", "--data", f"{folder}/data", "--check-config", f"{folder}/conf"], check=True)
 
 
+def pasted_text_reaches_the_node(folder):
+    pasted = '\ufeff a\u00a0b\u200b\u2028\u0085\t\f\\n "$(NAME)" größe 😀 #\r\n'
+    text = render(folder, tls={"peers": "disabled", "clients": "disabled"}, config={"dbfilename": pasted},
+                  )["ConfigMap", "db-lockstep-node"]["data"]["lockstep.conf"]
+    Path(folder, "conf").write_bytes(text.replace("dbfilename", "requirepass").encode())
+    port = free_ports(1)
+    with subprocess.Popen([PROGRAM, "server", "--config", f"{folder}/conf", "--data", f"{folder}/pasted", "--listen",
+                           f"127.0.0.1:{port}"], stderr=subprocess.DEVNULL) as node:
+        try:
+            until("the text logs in", lambda: ask(port, "AUTH", pasted.encode()) == "OK")
+            users_get_their_secrets_bytes(folder, port, pasted)
+        finally:
+            node.kill()
+
+
+def users_get_their_secrets_bytes(folder, port, password):
+    Path(folder, "app").write_bytes(b"word\n")
+    script = (CHART / "files/controller.sh").read_text().partition("\npass() {")[0]
+    script = script.replace("/chart/", f"{CHART}/files/").replace("/users/", f"{folder}/")
+    subprocess.run(["sh", "-c", script + f'\nask() {{ redis-cli -e -p {port} "$@"; }}\nset_users'], check=True,
+                   env={"PATH": os.defpath, "NAME": "db", "NAMESPACE": "shop", "USERS": "app +ping",
+                        "REDISCLI_AUTH": password})
+    assert ask(port, "AUTH", "app", "word\n") == "OK" and ask(port, "AUTH", "app", "word") != "OK"
+
+
+def a_value_left_empty_is_harmless_or_named(folder):
+    def emptied(values):
+        for key, value in values.items():
+            yield key, {key: None}
+            yield from ((name, {key: inner}) for name, inner in (emptied(value) if isinstance(value, dict) else []))
+
+    for name, values in emptied(yaml.safe_load((CHART / "values.yaml").read_text())):
+        done = helm(folder, "template", "db", CHART, values=values)
+        assert (name in done.stderr.partition("schema")[2] if done.returncode else
+                not re.search(r"(?m)<nil>|%!|: null|value: *}|Policy: *$", done.stdout)), (values, done.stderr)
+
+
+def it_is_a_dependency_twice(folder):
+    parent = Path(folder, "parent")
+    shutil.copytree(CHART, parent / "charts/lockstep")
+    (parent / "Chart.yaml").write_text(json.dumps({
+        "apiVersion": "v2", "name": "parent", "version": "1.0.0", "dependencies": [
+            {"name": "lockstep", "version": "*", "alias": name, "condition": f"{name}.enabled"} for name in "ab"]}))
+    one = render(folder, chart=parent, a={"enabled": True, "config": None, "podLabels": None}, b={"enabled": False})
+    both = render(folder, chart=parent, a={"enabled": True}, b={"enabled": True, "nameOverride": "jobs"})
+    assert one.keys() == render(folder).keys() and len(both) == 2 * len(one)
+    assert both["Service", "db-jobs"]["spec"]["selector"] != both["Service", "db-lockstep"]["spec"]["selector"]
+
+
+def the_pods_user_can_be_chosen(folder):
+    def ids(*words, **values):
+        done = helm(folder, "template", "db", CHART, *words, values={**EVERYTHING, **values})
+        contexts = [each["spec"]["template"]["spec"]["securityContext"] for each in yaml.safe_load_all(done.stdout)
+                    if each and "template" in each.get("spec", {})]
+        assert len(contexts) == 3 and all(each["runAsNonRoot"] for each in contexts), done
+        return {tuple(each.get(key) for key in ("runAsUser", "runAsGroup", "fsGroup")) for each in contexts}
+
+    assert ids() == {(7001, 7001, 7001)} and ids("--api-versions=security.openshift.io/v1") == {(None, None, None)}
+    assert ids(podSecurityContext={"runAsUser": 1000680000, "runAsGroup": 0}) == {(1000680000, 0, 7001)}
+
+
+def no_upgrade_adds_two_ports_of_one_number(folder):
+    """Only one of them would arrive."""
+    seen = set()
+    for config in {}, {"dns-port": 5353}, {"dns-port": "5354"}:
+        services = {name: [port["port"] for port in each["spec"]["ports"]]
+                    for (kind, name), each in render(folder, config=config).items() if kind == "Service"}
+        doubled = {name: ports for name, ports in services.items() if len(set(ports)) < len(ports)}
+        assert not doubled.keys() & seen and [*doubled.values()] == [[int(port)] * 2 for port in config.values()]
+        seen |= services.keys()
+
+
 def the_dashboard_has_the_charts_names(folder):
     def names(**values):
         node, = render(folder, **values)["StatefulSet", "db-lockstep"]["spec"]["template"]["spec"]["containers"]
@@ -129,6 +210,11 @@ def main():
         the_dashboard_has_the_charts_names(folder)
         the_node_takes_its_configuration(folder)
         alerts_are_the_shipped_ones(folder)
+        pasted_text_reaches_the_node(folder)
+        a_value_left_empty_is_harmless_or_named(folder)
+        it_is_a_dependency_twice(folder)
+        the_pods_user_can_be_chosen(folder)
+        no_upgrade_adds_two_ports_of_one_number(folder)
 
 
 if __name__ == "__main__":

@@ -1,5 +1,9 @@
 # docs/operating/kubernetes.md explains the chart. NAME is the release's name, followed by -lockstep unless it contains
-# that word.
+# that word. A chart that depends on this one may add the value `enabled`, for its condition.
+
+# Follows the release's name in NAME, in the place of `lockstep`. It tells two dependencies of one chart apart, and cannot
+# be changed after the installation.
+nameOverride: ""
 
 # The number of nodes, from 3 to 64. Three survive one failure, and five two. More than 16 need shards.
 replicas: 3
@@ -77,7 +81,7 @@ maintenance: false
 
 # Options of the nodes, such as `maxmemory-policy: allkeys-lru`. Each value is taken as it stands, so separate the items
 # of a list with commas. The values go into a ConfigMap, so put no secret here. The Services get the ports that you
-# open, such as `etcd-port: 2379`.
+# open, such as `etcd-port: 2379`. A `dns-port` gets the Service NAME-dns-PORT.
 config: {}
 
 # A node finds the memory limit by itself, and keeps half of it for data, or more above 2Gi.
@@ -94,3 +98,5 @@ tolerations: []
 priorityClassName: ""
 podLabels: {}
 podAnnotations: {}
+# Fields that replace the chart's own. Its runAsUser, runAsGroup and fsGroup are 7001, or on OpenShift are left open.
+podSecurityContext: {}

@@ -120,7 +120,7 @@ set_users() {
     done
     wanted=$(printf '%s\n' "$USERS" | while read -r user rules; do
         [ -n "$user" ] || continue
-        printf '%s reset on #%s %s\n' "$user" "$(printf %s "$(cat "/users/$user")" | sha256sum | cut -c 1-64)" "$rules"
+        printf '%s reset on #%s %s\n' "$user" "$(sha256sum <"/users/$user" | cut -c 1-64)" "$rules"
     done)
     [ "$applied" != "users $wanted" ] || return 0
     present=$(ask ACL LIST) || return

@@ -1,11 +1,13 @@
 {{/* The name of the StatefulSet, with which all other names begin. */}}
 {{- define "lockstep.name" -}}
-{{- ternary .Release.Name (printf "%s-lockstep" .Release.Name) (contains "lockstep" .Release.Name) -}}
+{{- if and (not .Values.nameOverride) (contains "lockstep" .Release.Name) }}{{ .Release.Name }}
+{{- else }}{{ .Release.Name }}-{{ .Values.nameOverride | default "lockstep" }}
+{{- end }}
 {{- end }}
 
 {{/* These two take a list of the root and the component. */}}
 {{- define "lockstep.selector" -}}
-app.kubernetes.io/name: lockstep
+app.kubernetes.io/name: {{ (first .).Values.nameOverride | default "lockstep" | quote }}
 app.kubernetes.io/instance: {{ (first .).Release.Name | quote }}
 app.kubernetes.io/component: {{ last . }}
 {{- end }}
@@ -24,7 +26,12 @@ app.kubernetes.io/managed-by: {{ (first .).Release.Service }}
 {{- if or (ne .Values.tls.peers "disabled") (ne .Values.tls.clients "disabled") }}true{{ end -}}
 {{- end }}
 
-{{/* The ports for clients. */}}
+{{/* The value of an option in `config`, or nothing. It takes a list of the root and the option. */}}
+{{- define "lockstep.option" -}}
+{{- get ((first .).Values.config | default dict) (last .) -}}
+{{- end }}
+
+{{/* The ports for clients, but for those of DNS. */}}
 {{- define "lockstep.ports" -}}
 {{- if ne .Values.tls.clients "required" }}
 - {name: clients, port: 7001}
@@ -32,12 +39,9 @@ app.kubernetes.io/managed-by: {{ (first .).Release.Service }}
 {{- if ne .Values.tls.clients "disabled" }}
 - {name: clients-tls, port: 7443}
 {{- end }}
-{{- range $name := list "cluster-client" "etcd" "etcd-tls" "mqtt" "mqtt-tls" "dns" }}
-{{- with get $.Values.config (printf "%s-port" $name) | int }}
+{{- range $name := list "cluster-client" "etcd" "etcd-tls" "mqtt" "mqtt-tls" }}
+{{- with include "lockstep.option" (list $ (printf "%s-port" $name)) | int }}
 - {name: {{ $name }}, port: {{ . }}}
-{{- if eq $name "dns" }}
-- {name: dns-udp, port: {{ . }}, protocol: UDP}
-{{- end }}
 {{- end }}
 {{- end }}
 - {name: http, port: 8081}
@@ -47,13 +51,14 @@ app.kubernetes.io/managed-by: {{ (first .).Release.Service }}
 {{- define "lockstep.pod" -}}
 # Kubernetes would otherwise set variables that begin with LOCKSTEP_, which is how a node gets its options.
 enableServiceLinks: false
-securityContext:
-  runAsNonRoot: true
-  runAsUser: 7001
-  runAsGroup: 7001
-  fsGroup: 7001
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile: {type: RuntimeDefault}
+{{- $context := dict "runAsNonRoot" true "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") }}
+{{- if not (.Capabilities.APIVersions.Has "security.openshift.io/v1") }}{{/* OpenShift chooses the ids itself. */}}
+{{- $_ := merge $context (dict "runAsUser" 7001 "runAsGroup" 7001 "fsGroup" 7001) }}
+{{- end }}
+{{- range $key, $value := .Values.podSecurityContext }}
+{{- $_ := set $context $key $value }}
+{{- end }}
+securityContext: {{ toJson $context }}
 {{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}
 {{- with get $.Values $key }}
 {{ $key }}: {{ toJson . }}
@@ -127,25 +132,26 @@ tls-auth-clients {{ ternary "yes" "no" .Values.tls.clientCertificates }}
 {{- if eq .Values.tls.clients "required" }}
 port 0
 {{- end }}
-{{- range $name, $value := omit .Values.config "client-mode" "http-names" }}
+{{- range $name, $value := omit (.Values.config | default dict) "client-mode" "http-names" }}
 {{- if kindIs "bool" $value }}
 {{ $name }} {{ ternary "yes" "no" $value }}
+{{- else if kindIs "string" $value }}{{/* `quote` has escapes that the node does not know. */}}
+{{ $name }} "{{ $value | replace "\\" "\\\\" | replace "\"" "\\\"" | replace "\n" "\\n" | replace "\r" "\\r" }}"
 {{- else }}
-{{ $name }} {{ kindIs "string" $value | ternary (quote $value) (toJson $value) }}
+{{ $name }} {{ toJson $value }}
 {{- end }}
 {{- end }}
 {{- end }}
 
 {{/* The files of the nodes' pods. */}}
 {{- define "lockstep.files" -}}
-lockstep.conf: |
-  {{- include "lockstep.conf" . | nindent 2 }}
+lockstep.conf: {{ print (include "lockstep.conf" .) "\n" | quote }}
 {{ (.Files.Glob "files/{common,node,zone}.sh").AsConfig }}
 {{- end }}
 
 {{/* The metadata of a pod. It takes a list of the root, the annotations and the component. */}}
 {{- define "lockstep.podMetadata" -}}
 {{- $values := (first .).Values -}}
-labels: {{ merge (include "lockstep.selector" . | fromYaml) $values.podLabels | toJson }}
-annotations: {{ merge (index . 1) $values.podAnnotations | toJson }}
+labels: {{ merge (include "lockstep.selector" . | fromYaml) ($values.podLabels | default dict) | toJson }}
+annotations: {{ merge (index . 1) ($values.podAnnotations | default dict) | toJson }}
 {{- end }}

@@ -3,7 +3,7 @@
 {{- $name := include "lockstep.name" . -}}
 {{ include "lockstep.pod" . }}
 automountServiceAccountToken: false
-terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
+terminationGracePeriodSeconds: {{ int .Values.terminationGracePeriodSeconds }}
 {{- if .Values.oneNodePerMachine }}
 affinity:
   podAntiAffinity:
@@ -28,7 +28,7 @@ initContainers:
     env:
       - {name: ZONE_LABEL, value: {{ .Values.zones.label | quote }}}
       - {name: MACHINE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
-    resources: {{ toJson .Values.resources }}
+    resources: {{ .Values.resources | default dict | toJson }}
     volumeMounts:
       - {name: chart, mountPath: /chart, readOnly: true}
       - {name: zone, mountPath: /zone}
@@ -45,7 +45,7 @@ containers:
       - {name: LOCKSTEP_DATA, value: /data}
       - {name: LOCKSTEP_LISTEN, value: "0.0.0.0:7001"}
       - {name: LOCKSTEP_HTTP_PORT, value: "8081"}
-      {{- $httpNames := list (get .Values.config "http-names" | toString) }}
+      {{- $httpNames := list (include "lockstep.option" (list . "http-names") | replace "$" "$$") }}
       {{- range $suffix := list "" ".%s" ".%s.svc" ".%s.svc.cluster.local" }}
       {{- $domain := replace "%s" $.Release.Namespace $suffix }}
       {{- range $host := list "%s" "%s-nodes" "*.%s-nodes" }}
@@ -53,7 +53,7 @@ containers:
       {{- end }}
       {{- end }}
       - {name: LOCKSTEP_HTTP_NAMES, value: {{ compact $httpNames | join "," | quote }}}
-      - {name: LOCKSTEP_CLIENT_MODE, value: {{ get .Values.config "client-mode" | default "standalone" | quote }}}
+      - {name: LOCKSTEP_CLIENT_MODE, value: {{ include "lockstep.option" (list . "client-mode") | replace "$" "$$" | default "standalone" | quote }}}
       - name: LOCKSTEP_REQUIREPASS
         valueFrom: {{- include "lockstep.password" . | nindent 10 }}
     ports:
@@ -95,7 +95,7 @@ containers:
             - "1"
             - http://127.0.0.1:8081/can-stop
     {{- end }}
-    resources: {{ toJson .Values.resources }}
+    resources: {{ .Values.resources | default dict | toJson }}
     volumeMounts:
       - {name: data, mountPath: /data}
       - {name: chart, mountPath: /chart, readOnly: true}

@@ -8,6 +8,18 @@
 {{- fail (printf "%s cannot be the name of a Service: begin the release's name with a letter, and use no dots" $name) }}
 {{- end }}
 
+{{- if eq (toJson .Values.enabled) "false" }}
+{{- fail "enabled is false, but that switches off only a dependency: give it a condition, such as lockstep.enabled, in your Chart.yaml" }}
+{{- end }}
+
+{{- $ports := dict "17001" "peers" }}
+{{- range append (include "lockstep.ports" . | fromYamlArray) (dict "name" "dns" "port" (include "lockstep.option" (list . "dns-port"))) }}
+{{- if hasKey $ports (toString .port) }}
+{{- fail (printf "the ports %s and %s both have the number %v: change one in config" (get $ports (toString .port)) .name .port) }}
+{{- end }}
+{{- $_ := set $ports (toString .port) .name }}
+{{- end }}
+
 {{- if and .Values.tls.clientCertificates (eq .Values.tls.clients "disabled") }}
 {{- fail "tls.clientCertificates needs a port with TLS: set tls.clients to optional or required" }}
 {{- end }}

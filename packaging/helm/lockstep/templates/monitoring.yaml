@@ -1,5 +1,5 @@
 {{- $name := include "lockstep.name" . }}
-{{- $labels := merge (include "lockstep.labels" (list . "monitoring") | fromYaml) .Values.monitoring.labels }}
+{{- $labels := merge (include "lockstep.labels" (list . "monitoring") | fromYaml) (.Values.monitoring.labels | default dict) }}
 {{- if .Values.monitoring.serviceMonitor }}
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor

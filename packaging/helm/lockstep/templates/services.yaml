@@ -24,3 +24,18 @@ metadata:
 spec:
   selector: {{- include "lockstep.selector" (list . "node") | nindent 4 }}
   ports: {{- include "lockstep.ports" . | trim | nindent 4 }}
+{{- with include "lockstep.option" (list . "dns-port") | int }}
+---
+# An upgrade merges a Service's ports by their numbers, and would lose one of these two. So each number has a new Service.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-dns-{{ . }}
+  namespace: {{ quote $.Release.Namespace }}
+  labels: {{- include "lockstep.labels" (list $ "dns") | nindent 4 }}
+spec:
+  selector: {{- include "lockstep.selector" (list $ "node") | nindent 4 }}
+  ports:
+    - {name: dns, port: {{ . }}}
+    - {name: dns-udp, port: {{ . }}, protocol: UDP}
+{{- end }}
