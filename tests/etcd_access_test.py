@@ -98,7 +98,7 @@ def check_members(ports):
     statuses = json.loads(run(etcdctl(ports[0], "endpoint", "status", "--cluster", "-w", "json")))
     assert [each["Status"]["header"]["member_id"] for each in statuses] == [1, 2, 3], statuses
     for each in statuses:
-        assert tuple(map(int, each["Status"]["version"].split("."))) >= (3, 5, 13) and each["Status"]["dbSize"] > 0
+        assert tuple(map(int, each["Status"]["version"].split("."))) >= (3, 5, 24) and each["Status"]["dbSize"] > 0
     assert run(etcdctl(ports[0], "alarm", "list")) == ""
     assert "Finished" in run(etcdctl(ports[0], "defrag"))
     assert "lockstep member remove" in run(etcdctl(ports[0], "member", "remove", "2"), 1)

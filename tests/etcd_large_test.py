@@ -8,13 +8,15 @@ Under PBFT the client talks to a gateway, which has no copy and must ask the gro
 import argparse
 import base64
 import concurrent.futures
+import contextlib
 import http.client
 import itertools
 import json
 import random
 import tempfile
 
-from support.etcd import Client, NamesCluster
+from support.etcd import Client, NamesCluster, grpc, path_of
+from support.etcd_messages import decode, encode
 from support.waiting import TIMEOUT_S, make_nodes_patient
 
 KEYS, LEASE = 6000, 7  # with these values they fill three steps
@@ -77,6 +79,49 @@ def check_ranges(client, port, kvs):
     for _ in range(2):
         reply = json.load(post(connection, "kv/txn", {"success": [{"request_range": as_json(ALL)}]}))
         assert reply["responses"][0]["response_range"]["kvs"] == [as_json(kv) for kv in kvs]
+
+
+def streamed(client, **request):
+    """The parts of a RangeStream, each read only when it is asked for."""
+    call = client.channel.unary_stream(path_of("RangeStream"))(encode("Range", request), timeout=TIMEOUT_S)
+    return (decode("RangeStreamReply", part)["range"] for part in call)
+
+
+def merged(parts):
+    *others, last = parts
+    assert all(part.keys() == {"kvs"} for part in others) and last["header"]["revision"] > 0
+    return {name: value for name, value in (body_of(last) | {"kvs": [
+        kv for part in (*others, last) for kv in part.get("kvs", [])]}).items() if value}
+
+
+def error_of(parts):
+    try:
+        return len(list(parts))
+    except grpc.RpcError as error:
+        return error.code().name, error.details()
+
+
+def check_streams(client, kvs):
+    past = client("Put", key=b"k/later")["header"]["revision"] - 1
+    client("DeleteRange", key=b"k/later")
+    for options in [{}, {"limit": 1}, {"limit": 4000}, {"limit": KEYS}, {"limit": KEYS - 1}, {"serializable": 1},
+                    {"keys_only": 1}, {"count_only": 1}, {"sort_order": 1}, {"revision": past, "limit": 5000}]:
+        assert merged(streamed(client, **ALL, **options)) == expected(kvs, **options), options
+    assert merged(streamed(client, key=b"none")) == {} and len(list(streamed(client, **ALL))) >= 3
+    for options, code in [({"sort_order": 2}, "UNIMPLEMENTED"), ({"min_mod_revision": 1}, "UNIMPLEMENTED"),
+                          ({"key": b""}, "INVALID_ARGUMENT"), ({"revision": 1 << 40}, "OUT_OF_RANGE")]:
+        assert error_of(streamed(client, **ALL | options))[0] == code, options
+
+
+def check_stalled_streams(client, port, kvs):
+    """They hold up no other read, and show the revision at which they began."""
+    with contextlib.ExitStack() as stack:
+        stalled = [streamed(stack.enter_context(Client(port, reads_ahead=False)), **ALL) for _ in range(6)]
+        firsts = [next(parts) for parts in stalled]
+        client("Put", key=b"k/later")
+        assert client("Range", **ALL)["count"] == KEYS + 1
+        assert all(merged([first, *parts]) == expected(kvs) for first, parts in zip(firsts, stalled))
+        client("DeleteRange", key=b"k/later")
 
 
 def check_compares(client, kvs):
@@ -168,6 +213,8 @@ def main():
         with Client(port) as client:
             kvs = fill(client)
             check_ranges(client, port, kvs)
+            check_streams(client, kvs)
+            check_stalled_streams(client, port, kvs)
             check_compares(client, kvs)
             check_deletion(client, port, kvs, lambda: delete_between_reads(client, kvs))
             client("LeaseGrant", id=LEASE, ttl=3600)

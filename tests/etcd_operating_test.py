@@ -56,6 +56,7 @@ def metric(port, beginning):
 
 def check_probes(port, client):
     assert get(port, "/livez") == get(port, "/readyz") == get(port, "/readyz/linearizable_read") == (200, "ok\n")
+    assert get(port, "/readyz/non_learner") == (200, "ok\n")
     assert get(port, "/livez?verbose") == (200, "[+]serializable_read ok\nok\n")
     assert get(port, "/livez/linearizable_read")[0] == get(port, "/readyzz")[0] == 404
     check = client.channel.unary_unary("/grpc.health.v1.Health/Check")

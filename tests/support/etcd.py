@@ -87,12 +87,12 @@ class Stream:
 
 
 class Client:
-    def __init__(self, port: int, token: Optional[str] = None) -> None:
+    def __init__(self, port: int, token: Optional[str] = None, reads_ahead: bool = True) -> None:
         self.metadata = [("token", token)] if token else []
         self.channel = grpc.insecure_channel(f"ipv4:127.0.0.1:{port}", [
             ("grpc.enable_http_proxy", 0), ("grpc.max_receive_message_length", -1),
             ("grpc.use_local_subchannel_pool", 1), ("grpc.initial_reconnect_backoff_ms", 100),
-            ("grpc.max_reconnect_backoff_ms", 100)])
+            ("grpc.max_reconnect_backoff_ms", 100), ("grpc.http2.bdp_probe", int(reads_ahead))])
 
     def __enter__(self) -> Client:
         return self

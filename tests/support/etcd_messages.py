@@ -13,6 +13,7 @@ TEXTS = {
     "Range": "1:key:bytes 2:range_end:bytes 3:limit:int 4:revision:int 5:sort_order:int 6:sort_target:int "
              "7:serializable:int 8:keys_only:int 9:count_only:int 10:min_mod_revision:int 11:max_mod_revision:int "
              "12:min_create_revision:int 13:max_create_revision:int",
+    "RangeStreamReply": "1:range:RangeReply",
     "RangeReply": "1:header:Header 2:kvs:*KeyValue 3:more:int 4:count:int",
     "Put": "1:key:bytes 2:value:bytes 3:lease:int 4:prev_kv:int 5:ignore_value:int 6:ignore_lease:int",
     "PutReply": "1:header:Header 2:prev_kv:KeyValue",

@@ -4,8 +4,8 @@
 
 #include "front/etcd/etcd_call.h"
 
-/* Clients choose features by it. Kubernetes asks for the progress of watches from this version on. */
-#define ETCD_VERSION "3.5.13"
+/* Clients choose features by it. kubeadm takes none below this one. Kubernetes tries RangeStream with any version. */
+#define ETCD_VERSION "3.5.24"
 #define ETCD_CLUSTER_VERSION "3.5.0"
 
 #endif

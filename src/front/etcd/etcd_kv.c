@@ -13,22 +13,28 @@ struct composing {
     bool has_empty_operation;
 };
 
+static struct names_range range_of(const Etcdserverpb__RangeRequest *request)
+{
+    return (struct names_range){.key = etcd_span(request->key),
+                                .end = etcd_span(request->range_end),
+                                .limit = request->limit,
+                                .revision = request->revision,
+                                .sort_order = (uint32_t)request->sort_order,
+                                .sort_target = (uint32_t)request->sort_target,
+                                .keys_only = request->keys_only,
+                                .count_only = request->count_only,
+                                .in_steps = true,
+                                .min_mod_revision = request->min_mod_revision,
+                                .max_mod_revision = request->max_mod_revision,
+                                .min_create_revision = request->min_create_revision,
+                                .max_create_revision = request->max_create_revision};
+}
+
 static void compose_range(struct composing *composing, const Etcdserverpb__RangeRequest *request)
 {
+    const struct names_range range = range_of(request);
     *(request->serializable ? &composing->serializable : &composing->linearizable) = true;
-    names_write_range(&composing->writer, &(struct names_range){.key = etcd_span(request->key),
-                                                                .end = etcd_span(request->range_end),
-                                                                .limit = request->limit,
-                                                                .revision = request->revision,
-                                                                .sort_order = (uint32_t)request->sort_order,
-                                                                .sort_target = (uint32_t)request->sort_target,
-                                                                .keys_only = request->keys_only,
-                                                                .count_only = request->count_only,
-                                                                .in_steps = true,
-                                                                .min_mod_revision = request->min_mod_revision,
-                                                                .max_mod_revision = request->max_mod_revision,
-                                                                .min_create_revision = request->min_create_revision,
-                                                                .max_create_revision = request->max_create_revision});
+    names_write_range(&composing->writer, &range);
 }
 
 static void compose_put(struct composing *composing, const Etcdserverpb__PutRequest *request)
@@ -188,7 +194,50 @@ static void respond_to_update(struct etcd_call *call, struct names_answer *answe
         respond(call, answer, NULL);
 }
 
+/* The last response of a RangeStream. Only that has a header, `more` and `count`. */
+static void end_stream(struct etcd_call *call, struct names_answer *answer, struct long_result *postponed)
+{
+    struct pb_writer writer = {.out = &call->front->response};
+    struct unwritten rest = {answer->rest, postponed};
+    struct names_result result;
+    buffer_clear(writer.out);
+    size_t begun = pb_begin(&writer, 1);
+    pb_header(&writer, etcd_header(call->front, answer->revision));
+    if (!names_take_result(&rest.results, &result) || !write_result(&writer, &result, &rest, 0))
+        etcd_call_misanswered(call);
+    pb_end(&writer, begun);
+    etcd_response_send(call, &writer);
+    etcd_call_finish(call, GRPC_OK, "");
+}
+
+static void respond_in_stream(struct etcd_call *call, struct names_answer *answer)
+{
+    if (!long_read_begin(call, answer, false, end_stream))
+        end_stream(call, answer, NULL);
+}
+
 /* ---- the methods ---- */
+
+/* Other orders would need all keys at once. The two errors are etcd's. */
+static void take_range_stream(struct etcd_call *call, const ProtobufCMessage *message)
+{
+    const Etcdserverpb__RangeRequest *request = (const void *)message;
+    const struct names_range range = range_of(request);
+    struct names_writer writer = names_begin_kv(&call->front->command);
+    names_write_range(&writer, &range);
+    if (names_range_sorts(&range) && range.sort_order <= NAMES_SORT_DESCEND && range.sort_target <= NAMES_BY_VALUE)
+        etcd_call_finish(call, GRPC_UNIMPLEMENTED, "RangeStream does not support custom sort orders");
+    else if (names_range_has_filters(&range))
+        etcd_call_finish(call, GRPC_UNIMPLEMENTED, "RangeStream does not support revision filters");
+    else
+        etcd_call_ask_composed(call, names_end(&writer), request->serializable ? ETCD_READ_SERIALIZABLE : ETCD_READ,
+                               respond_in_stream);
+}
+
+/* Its long read goes on by itself. With a `resume`, the call ends when its user loses the right. */
+static void resume_range_stream(struct etcd_call *)
+{
+}
 
 static void take_operation(struct etcd_call *call, const ProtobufCMessage *request)
 {
@@ -243,6 +292,12 @@ static void take_compact(struct etcd_call *call, const ProtobufCMessage *message
 
 const struct etcd_method etcd_kv_methods[] = {
     METHOD("Range", range, take_operation),
+    {.path = "/etcdserverpb.KV/RangeStream",
+     .request = &etcdserverpb__range_request__descriptor,
+     .response = &etcdserverpb__range_stream_response__descriptor,
+     .streams_out = true,
+     .take = take_range_stream,
+     .resume = resume_range_stream},
     METHOD("Put", put, take_operation),
     METHOD("Txn", txn, take_operation, .is_brief = true, .resume = long_compare_resume, .end = long_compare_end),
     METHOD("DeleteRange", delete_range, take_operation),

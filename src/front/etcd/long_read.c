@@ -6,7 +6,7 @@
 #include "front/etcd/sorter.h"
 #include "service/names/names_request.h"
 
-enum { READS_AT_ONCE = 4, RESTARTS_MAX = 3, FIELD_KVS = 2, FIELD_PREVIOUS_KVS = 3 };
+enum { READS_AT_ONCE = 4, RESTARTS_MAX = 3, FIELD_RANGE = 1, FIELD_KVS = 2, FIELD_PREVIOUS_KVS = 3 };
 
 enum stage { STAGE_BETWEEN_RESULTS, STAGE_READING, STAGE_ASKING, STAGE_SORTING };
 
@@ -170,7 +170,7 @@ static void take_keys(struct long_read *read, struct names_result *piece)
 static void take_compaction(struct long_read *read, int64_t revision)
 {
     bool is_range = read->call->method->request == &etcdserverpb__range_request__descriptor;
-    if (read->range.revision > 0 && !read->has_written) {
+    if ((read->range.revision > 0 && !read->has_written) || read->call->method->streams_out) {
         etcd_call_fail(read->call, NAMES_COMPACTED);
     } else if (!is_range || read->restarts++ == RESTARTS_MAX) {
         fail(read, span_string("the history was compacted while this large read went on; try again, or ask for less"));
@@ -246,6 +246,16 @@ static void read_piece(struct long_read *read)
     }
 }
 
+/* The last piece stays for the response that has the header. */
+static void send_piece(struct long_read *read)
+{
+    struct pb_writer writer = begin_writing(read);
+    size_t begun = pb_begin(&writer, FIELD_RANGE);
+    pb_insert(&writer, &present_result(read)->kvs);
+    pb_end(&writer, begun);
+    etcd_response_send(read->call, &writer);
+}
+
 static void write_sorted(struct long_read *read)
 {
     if (!sorter_sort(&read->sorter))
@@ -281,7 +291,7 @@ static void step(struct long_read *read)
     if (read->stage == STAGE_ASKING || !sorter_tidy(&read->sorter))
         return;
     if (!etcd_call_is_over(read->call) && read->stage == STAGE_READING)
-        read_piece(read);
+        (read->call->method->streams_out && present_result(read)->kvs.size > 0 ? send_piece : read_piece)(read);
     else if (!etcd_call_is_over(read->call) && read->stage == STAGE_SORTING)
         write_sorted(read);
     if (!etcd_call_is_over(read->call) && read->stage == STAGE_BETWEEN_RESULTS)
@@ -293,20 +303,36 @@ static void step(struct long_read *read)
         end(read);
 }
 
+static bool awaits_client(const struct long_read *read)
+{
+    const struct etcd_call *call = read->call;
+    return call->method->streams_out && !etcd_call_is_over(call) &&
+           (!etcd_call_has_room(call) || etcd_call_is_crowded(call));
+}
+
 void long_reads_turn(struct etcd_front *front)
 {
     struct link *link = front->long_reads.next;
-    for (int i = 0; i < READS_AT_ONCE && link != &front->long_reads; i++) {
+    for (int placed = 0; placed < READS_AT_ONCE && link != &front->long_reads;) {
+        struct long_read *read = LINK_OWNER(link, struct long_read, link);
         link = link->next;
-        step(LINK_OWNER(link->previous, struct long_read, link));
+        if (awaits_client(read))
+            continue;
+        placed++;
+        step(read);
     }
 }
 
 int64_t long_reads_next_ns(const struct etcd_front *front)
 {
     struct link *link = front->long_reads.next;
-    for (int i = 0; i < READS_AT_ONCE && link != &front->long_reads; i++, link = link->next)
-        if (LINK_OWNER(link, struct long_read, link)->stage != STAGE_ASKING)
+    for (int placed = 0; placed < READS_AT_ONCE && link != &front->long_reads; link = link->next) {
+        const struct long_read *read = LINK_OWNER(link, struct long_read, link);
+        if (awaits_client(read))
+            continue;
+        placed++;
+        if (read->stage != STAGE_ASKING)
             return front->access.now_ns;
+    }
     return INT64_MAX;
 }

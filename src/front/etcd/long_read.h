@@ -6,7 +6,10 @@
  *
  * A few long reads take one step in each turn, and the others wait for their place. Each holds its response once, and
  * fails when that is over the limit of one reply. If its moment is compacted meanwhile, a Range that names no revision
- * begins again at the present one. */
+ * begins again at the present one.
+ *
+ * A RangeStream is sent each piece before the next is read, so it holds only one. While its client does not read, it
+ * leaves its place to others. */
 #ifndef LOCKSTEP_ETCD_LONG_READ_H
 #define LOCKSTEP_ETCD_LONG_READ_H
 

@@ -10,9 +10,11 @@
 #include "proto/health.pb-c.h"
 #include "service/names/names_request.h"
 
-/* A node stops, or repairs its copy, when it finds damage. So the first check passes at every node that answers. */
-enum check { CHECK_CORRUPTION, CHECK_SERIALIZABLE, CHECK_LINEARIZABLE, CHECK_COUNT };
-static const char *const check_names[CHECK_COUNT] = {"data_corruption", "serializable_read", "linearizable_read"};
+/* A node stops, or repairs its copy, when it finds damage. So the first check passes at every node that answers.
+ * So does the last, which in etcd finds the members that refuse requests: a learner here serves all of them. */
+enum check { CHECK_CORRUPTION, CHECK_SERIALIZABLE, CHECK_LINEARIZABLE, CHECK_NON_LEARNER, CHECK_COUNT };
+static const char *const check_names[CHECK_COUNT] = {"data_corruption", "serializable_read", "linearizable_read",
+                                                     "non_learner"};
 
 /* ---- the reads ---- */
 
