@@ -11,6 +11,7 @@ lesson.
 """
 import concurrent.futures
 import html.parser
+import json
 import os
 import re
 import shlex
@@ -135,6 +136,12 @@ class Index(InFolder):
             self.assertIn("no lesson has", lockstep("lessons", words, status=1))
         self.assertIn("lockstep run handoff --break bytes-dropped", lockstep("lessons", "handoff"))
 
+    def test_a_title_ranks_above_a_mention(self):
+        self.script("a", "-- Vector clocks are mentioned.\n")
+        self.script("b", '-- It has vectors.\nscenario "clocks"\n')
+        self.script("c", 'scenario "the clock that is a vector"\n')
+        self.assertEqual(found("--folder", self.folder, "the vector clocks"), ["c", "b", "a"])
+
     def test_terms_of_the_lectures(self):
         """A lesson that has all its terms at once has each of them, so only a miss needs a search for each."""
         text = Path(SOURCE, "tests/lecture_terms.txt").read_text(encoding="utf-8").replace("\n    ", " ")
@@ -195,6 +202,22 @@ class Site(InFolder):
         self.assertIn("--break rollback-not-passed-on", domino.texts["break"])
         self.assertNotIn("real", domino.texts)
         self.assertIn("checkpoints-domino-1.html", [path.name for path in domino.files])
+
+    def test_each_rule_has_a_sentence(self):
+        declared = {each["name"]: each["ablations"] for each in json.loads(lockstep("protocols", "--output", "json"))}
+        named = set(re.findall(r"^-- Disagrees with --break (\S+):", "\n".join(SCRIPTS.values()), re.M))
+        for name in declared:  # the index takes it for a lesson on that protocol, and Raft needs no settings to run
+            self.script(name, f'-- "{name}"\ngroup {{ protocol = [[raft]] }}')
+        self.script("named", "".join(f"-- Disagrees with --break {rule}: it\n" for rule in named) +
+                    'group { protocol = "raft" }')
+        lockstep("lessons", "--folder", self.folder, "--html", self.folder / "site")
+        pages = {path.stem: dict(re.findall(r'data-rule="(.*?)">(.*)</li>', path.read_text(encoding="utf-8")))
+                 for path in (self.folder / "site/lessons").glob("*.html")}
+        for name, rules in [*declared.items(), ("named", named)]:
+            self.assertEqual([rule for rule in rules if not pages[name][rule].endswith(".")], [], name)
+        self.assertNotEqual(pages["pbft"]["vote-not-stored"], pages["raft"]["vote-not-stored"])
+        listed = re.findall(r"^([a-z]\S*) ", Path(SOURCE, "web/lessons/rules.txt").read_text(encoding="utf-8"), re.M)
+        self.assertEqual(set(listed), named.union(*declared.values()))
 
     def test_text_stays_text(self):
         odd = "<i>a</i> & 'b' </pre></script>"

@@ -97,6 +97,7 @@ static void run_all(struct stage *stage)
         stage_error(stage, "in a script with groups a drawing belongs to a run, so draw must come after group");
     while (main->wait == STORY_GROUP && !stage->failed) {
         stage_clear(stage);
+        stage->group_line = stage->violates_line = stage_line_of(main->thread);
         stage_print_title(stage);
         stage_run(stage);
     }

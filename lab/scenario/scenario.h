@@ -56,7 +56,7 @@ struct scenario_options {
 struct scenario_report {
     enum scenario_verdict verdict;
     char title[160];        /* the script's, or empty */
-    char sentence[512];     /* what disagreed first, or the error with its file and line; empty when all agrees */
+    char sentence[640];     /* what disagreed first, or the error, with its file and line; empty when all agrees */
     uint32_t expectations;  /* that were stated and judged */
     struct world_result world; /* of the run, for its hash and number of steps; zero when there was none */
     bool ran;

@@ -10,15 +10,19 @@
 
 enum { EXPECTED_COLUMN = 52 };
 
+static const char *script_name(const struct stage *stage)
+{
+    const char *slash = strrchr(stage->options->path, '/');
+    return slash != NULL ? slash + 1 : stage->options->path;
+}
+
 void stage_print_title(struct stage *stage)
 {
     FILE *out = stage->options->out;
     if (out == NULL || stage->titled)
         return;
     stage->titled = true;
-    const char *path = stage->options->path, *slash = strrchr(path, '/');
-    const char *name = slash != NULL ? slash + 1 : path;
-    fprintf(out, "%s%s%s\n", name, stage->report->title[0] != '\0' ? ": " : "", stage->report->title);
+    fprintf(out, "%s%s%s\n", script_name(stage), stage->report->title[0] != '\0' ? ": " : "", stage->report->title);
 }
 
 static void print_line(struct stage *stage, const char *mark, const char *expected, const char *saw)
@@ -87,28 +91,57 @@ void stage_tell_strike(const struct stage *stage, const struct plan_item *fate, 
 
 /* ---- expectations ---- */
 
+struct stage_line stage_line_of(lua_State *thread)
+{
+    enum { LEVELS_MAX = 200 }; /* finding a level takes as long as it is deep */
+    struct stage_line line = {0};
+    lua_Debug call;
+    for (int level = 0; level < LEVELS_MAX && lua_getstack(thread, level, &call) != 0; level++)
+        if (lua_getinfo(thread, "l", &call) != 0 && call.currentline > 0)
+            line = (struct stage_line){line.number > 0 ? line.number : call.currentline, call.currentline};
+    return line;
+}
+
 void stage_print_cut_short(struct stage *stage)
 {
     const struct stage_story *script = &stage->stories[0];
-    lua_Debug call;
     char line[80];
-    bool waits = script->wait == STORY_SIGHTS || script->wait == STORY_ANSWER || script->wait == STORY_TIME;
-    if (!waits || lua_getstack(script->thread, 1, &call) == 0 || lua_getinfo(script->thread, "l", &call) == 0)
+    if (!stage_story_waits(script))
         return;
-    snprintf(line, sizeof line, "the script ends here, while it waits in line %d", call.currentline);
+    snprintf(line, sizeof line, "the script ends here, while it waits in line %d",
+             stage_line_of(script->thread).number);
     print_line(stage, "", line, "whatever follows is not checked");
+}
+
+void stage_miss(struct stage *stage, struct stage_line line, const char *expected, const char *saw)
+{
+    char missed[512], call[48] = "", sentence[sizeof stage->report->sentence];
+    stage->report->expectations++;
+    print_line(stage, "NO", expected, saw);
+    snprintf(missed, sizeof missed, "expected: %.230s; saw: %.230s", expected, saw);
+    stage_narrate(stage, TRACE_MISSED, missed);
+    if (line.call != line.number)
+        snprintf(call, sizeof call, "called from line %d: ", line.call);
+    snprintf(sentence, sizeof sentence, "%.60s:%d: %s%s", script_name(stage), line.number, call, missed);
+    stage_disagree(stage, sentence);
+}
+
+static struct stage_line running_line(const struct stage *stage)
+{
+    for (uint32_t i = stage->story_count; i-- > 0;)
+        if (stage->stories[i].wait == STORY_RUNS)
+            return stage_line_of(stage->stories[i].thread);
+    return stage->group_line;
 }
 
 void stage_judge_shown(struct stage *stage, bool so, const char *expected, const char *saw)
 {
-    char sentence[512];
-    stage->report->expectations++;
-    print_line(stage, so ? "ok" : "NO", expected, saw);
-    if (so)
+    if (!so) {
+        stage_miss(stage, running_line(stage), expected, saw);
         return;
-    snprintf(sentence, sizeof sentence, "expected: %.230s; saw: %.230s", expected, saw);
-    stage_narrate(stage, TRACE_MISSED, sentence);
-    stage_disagree(stage, sentence);
+    }
+    stage->report->expectations++;
+    print_line(stage, "ok", expected, saw);
 }
 
 void stage_judge(struct stage *stage, bool so, const char *expected, const char *saw)

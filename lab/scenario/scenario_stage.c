@@ -64,7 +64,7 @@ static void tell_never(struct stage *stage, struct stage_rule *rule, const struc
     rule->active = false;
     snprintf(expected, sizeof expected, "never %s", rule->sentence.text);
     sight_print(sight, stage->world_options.protocol, saw, sizeof saw);
-    stage_judge(stage, false, expected, saw);
+    stage_miss(stage, rule->line, expected, saw);
 }
 
 static void check_nevers(struct stage *stage, const struct sight *sight)
@@ -390,7 +390,7 @@ static void sights_are_late(struct stage *stage, struct stage_story *story)
                      stage_member_state(stage, story->sentences[i].pattern.node, state) != NULL ? state : "it is down");
         else
             snprintf(saw, sizeof saw, "not since %s", since);
-        stage_judge(stage, false, story->sentences[i].text, saw);
+        stage_miss(stage, stage_line_of(story->thread), story->sentences[i].text, saw);
         return;
     }
 }
@@ -400,7 +400,7 @@ static void answer_is_late(struct stage *stage, struct stage_story *story)
     const struct stage_ask *ask = &stage->asks[story->ask];
     char expected[STAGE_SENTENCE_SIZE + 64];
     snprintf(expected, sizeof expected, "%u answers %s", ask->node, ask->text);
-    stage_judge(stage, false, expected, "no answer came");
+    stage_miss(stage, stage_line_of(story->thread), expected, "no answer came");
 }
 
 void stage_wait_is_late(struct stage *stage, uint32_t index, uint64_t number)

@@ -43,6 +43,12 @@ struct stage_sentence {
     struct sight_pattern pattern;
 };
 
+/* A place in the script. */
+struct stage_line {
+    int number; /* 0: none */
+    int call;   /* the outermost line from which it was called; else the same */
+};
+
 enum story_wait { STORY_RUNS, STORY_GROUP, STORY_SIGHTS, STORY_TIME, STORY_ANSWER, STORY_ENDED };
 
 struct stage_story {
@@ -59,6 +65,11 @@ struct stage_story {
     uint32_t ask;                       /* STORY_ANSWER */
 };
 
+static inline bool stage_story_waits(const struct stage_story *story)
+{
+    return story->wait == STORY_SIGHTS || story->wait == STORY_ANSWER || story->wait == STORY_TIME;
+}
+
 enum rule_kind { RULE_WHEN, RULE_NEVER, RULE_FATE };
 
 /* What holds from its making on, until it is stopped or the run ends. */
@@ -66,6 +77,7 @@ struct stage_rule {
     enum rule_kind kind;
     struct stage_sentence sentence;
     bool active;
+    struct stage_line line; /* that made it */
     uint32_t cursor;        /* WHEN */
     int function;           /* WHEN: in Lua's registry */
     struct plan_item fate;  /* FATE */
@@ -106,6 +118,7 @@ struct stage {
     int64_t ended_ns;     /* of the last run, once it is over */
     bool over;            /* nothing more is done in this run */
     char violates[32];    /* the property that must break; empty: none */
+    struct stage_line group_line, violates_line; /* the second is that of the group until `violates` is called */
     uint32_t runs;
     bool violated;                          /* in one of them */
     const void *members[WORLD_MEMBERS_MAX]; /* NULL: not up */
@@ -223,6 +236,10 @@ void stage_tell_failure(struct stage *stage);
 void stage_judge(struct stage *stage, bool so, const char *expected, const char *saw);
 /* The same for what a trace shows anyway: it is told there only if it is not so. */
 void stage_judge_shown(struct stage *stage, bool so, const char *expected, const char *saw);
+/* Those two blame the line that a story is executing. This is for an expectation that fails while none is. */
+void stage_miss(struct stage *stage, struct stage_line line, const char *expected, const char *saw);
+/* Where a coroutine runs or waits. */
+struct stage_line stage_line_of(lua_State *thread);
 /* For the trace, if this run has one: a note; the rules that are switched off; a request or its answer; that it has no
  * answer yet; a message that the script strikes. */
 void stage_narrate(const struct stage *stage, const char *beginning, const char *line);

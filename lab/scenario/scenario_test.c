@@ -232,6 +232,29 @@ static void violations_are_judged(void **state)
     agrees(early);
 }
 
+static void a_failed_expectation_names_its_line(void **state)
+{
+    (void)state;
+    static const char *const failing[] = {
+        "expect(false, 'it')",  "expect '2 leads'",
+        "wait '2 leads'",       "never '1 leads'\nwait '1s'",
+        "wait '61s'",           "violates 'RAFT-1'\nwait '1s'",
+        "ask(1, 'GET x'):answers '1'", "when('1 leads', function() wait '2 leads' end)\nwait '20s'",
+        "cut { 1 } ask(1, 'GET x'):answers '1'",
+    };
+    char script[256];
+    for (size_t i = 0; i < sizeof failing / sizeof failing[0]; i++) {
+        snprintf(script, sizeof script, RAFT3 "\n%s\nprint 'the end'", failing[i]);
+        comes_to(SCENARIO_DISAGREES, script, ":3: expected: ");
+    }
+    comes_to(SCENARIO_DISAGREES, RAFT3 "local function leads(n)\nwait(n .. ' leads')\nend\nleads(1)\nleads(2)",
+             ":3: called from line 6: expected: 2 leads");
+    comes_to(SCENARIO_DISAGREES,
+             "group { protocol = 'two-phase-commit', breaks = { 'decide-alone' } } wait '100ms'\n"
+             "lose 'P1 sends GLOBAL_COMMIT' ask(1, 'OPEN a 1')\nwait '5s'",
+             ":3: expected: no property breaks");
+}
+
 static void runs_follow_one_another(void **state)
 {
     (void)state;
@@ -545,6 +568,7 @@ int main(void)
         cmocka_unit_test(amounts_and_times_have_bounds),
         cmocka_unit_test(answers_are_compared),
         cmocka_unit_test(violations_are_judged),
+        cmocka_unit_test(a_failed_expectation_names_its_line),
         cmocka_unit_test(runs_follow_one_another),
         cmocka_unit_test(a_script_that_a_violation_cuts_short_is_told_so),
         cmocka_unit_test(settings_are_read_in_one_order),

@@ -83,6 +83,7 @@ static int word_violates(lua_State *state)
     if (stage->violates[0] != '\0' && strncmp(stage->violates, property, sizeof stage->violates - 1) != 0)
         return luaL_error(state, "a run ends at its first violation, and this one already expects %s", stage->violates);
     snprintf(stage->violates, sizeof stage->violates, "%.31s", property);
+    stage->violates_line = stage_line_of(state);
     return 0;
 }
 
@@ -276,7 +277,7 @@ struct stage_rule *stage_new_rule(lua_State *state, enum rule_kind kind, uint32_
         luaL_error(state, "a run may have %d rules (when, never, lose and their like)", (int)STAGE_RULES_MAX);
     *number = stage->rule_count;
     struct stage_rule *rule = &stage->rules[stage->rule_count++];
-    *rule = (struct stage_rule){.kind = kind, .active = true, .function = LUA_NOREF};
+    *rule = (struct stage_rule){.kind = kind, .active = true, .line = stage_line_of(state), .function = LUA_NOREF};
     return rule;
 }
 

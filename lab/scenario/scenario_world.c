@@ -370,25 +370,30 @@ static void judge_violation(struct stage *stage, const struct world_result *resu
     else
         snprintf(expected, sizeof expected, "no property breaks");
     snprintf(saw, sizeof saw, "%s: %s", result->property, result->sentence);
-    stage_judge_shown(stage, wanted, expected, saw);
-    if (wanted)
+    const struct stage_story *script = &stage->stories[0];
+    if (wanted) {
+        stage_judge_shown(stage, true, expected, saw);
         stage_print_cut_short(stage);
+    } else {
+        stage_miss(stage, stage_story_waits(script) ? stage_line_of(script->thread) : stage->violates_line, expected,
+                   saw);
+    }
 }
 
 static void judge_quiet_run(struct stage *stage, const struct campaign_result *result)
 {
     char expected[64], saw[160], time[SCENARIO_TIME_SIZE];
-    enum story_wait wait = stage->stories[0].wait;
+    const struct stage_story *script = &stage->stories[0];
     scenario_time_print(result->world.time_ns, time);
-    if (wait == STORY_SIGHTS || wait == STORY_ANSWER || wait == STORY_TIME) {
+    if (stage_story_waits(script)) {
         snprintf(saw, sizeof saw, "the run's time of %s was over before; `time` of group gives it more", time);
-        stage_judge(stage, false, "the script comes to its end", saw);
+        stage_miss(stage, stage_line_of(script->thread), "the script comes to its end", saw);
         return;
     }
     if (stage->violates[0] != '\0') {
         snprintf(expected, sizeof expected, "%s breaks", stage->violates);
         snprintf(saw, sizeof saw, "it did not, in %s", time);
-        stage_judge(stage, false, expected, saw);
+        stage_miss(stage, stage->violates_line, expected, saw);
         return;
     }
     judge_nevers(stage);

@@ -4,7 +4,7 @@
 // SITE has the module, and PLAIN_SITE has not. LOCKSTEP_BROWSER_MODULES is the folder in which puppeteer-core is installed.
 // At a desktop's width the site is opened from the file system, and at a phone's from a web server.
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { createRequire } from "node:module";
 import { extname } from "node:path";
@@ -86,6 +86,22 @@ class Student {
     return frame;
   }
 
+  script = () => this.text(".editor textarea");
+  sees = (selector) => this.tab.evaluate((s) => [...document.querySelectorAll(s)].some((e) => e.checkVisibility()), selector);
+
+  async undo() {
+    await this.tab.focus(".editor textarea");
+    await this.tab.keyboard.down("Control");
+    await this.tab.keyboard.press("z");
+    await this.tab.keyboard.up("Control");
+  }
+
+  async upload(bytes) {
+    const path = `${screenshots}/${kind}-upload.lua`;
+    writeFileSync(path, bytes);
+    await (await this.tab.$(".editor input[type=file]")).uploadFile(path);
+  }
+
   selection = () => this.tab.$eval(".editor textarea", (e) => e.value.slice(e.selectionStart, e.selectionEnd));
 
   async photograph(name) {
@@ -110,8 +126,12 @@ const steps = {
 
   async "without a rule it disagrees"(student) {
     await student.tab.click("input[value=commit-old-term]");
-    assert.match((await student.press()).shown, /^Disagrees: .*S1 has commit=0/);
+    assert.match((await student.press()).shown, /^Disagrees: raft-figure-8\.lua:\d+: .*S1 has commit=0/);
     await student.seesPicture();
+    assert.match(await student.text("label:has([value=commit-old-term])"), /entry of an earlier term/);
+    await student.tab.click("#verdict button");
+    assert.match(await student.selection(), /S1 has commit=0/);
+    await student.photograph("rule");
     await student.tab.click("#reset");
   },
 
@@ -136,11 +156,21 @@ const steps = {
     await student.tab.waitForSelector("#link");
     const link = await student.text("#link");
     await student.write("-- my own\n");
+    assert.ok(!(await student.sees("#link")), "the link is stale");
+    await student.tab.reload();
+    assert.equal(await student.script(), "-- my own\n");
     await student.open(link);
     await student.shows("#note", "somebody's");
     assert.deepEqual([await student.text(".editor textarea"), await student.text("#seed")], [text, seed]);
-    await student.tab.click("#reset");
-    assert.equal(await student.text(".editor textarea"), "-- my own\n");
+    await student.tab.click("#back");
+    assert.equal(await student.script(), "-- my own\n");
+
+    await student.open(link);
+    await student.shows("#note", "somebody's");
+    await student.write("-- theirs, changed\n");
+    await student.tab.reload();
+    assert.equal(await student.script(), "-- theirs, changed\n");
+    assert.match(await student.text("#versions"), /-- my own/);
   },
 
   async "an error names its line, and selects it"(student) {
@@ -219,12 +249,160 @@ const steps = {
   },
 };
 
+const desktopSteps = {
+  async "a result goes with the script, the rules and the seed that gave it"(student) {
+    await student.open(LESSON);
+    await student.tab.click("#reset");
+    const original = await student.script();
+    await student.press();
+    const changes = [
+      [() => student.write(original + "--"), () => student.write(original)],
+      [() => student.tab.click("input[value=commit-old-term]"), () => student.tab.click("input[value=commit-old-term]")],
+      [() => student.tab.type("#seed", "7"), () => student.tab.keyboard.press("Backspace")],
+    ];
+    for (const [change, undo] of changes) {
+      await change();
+      assert.match(await student.text("#verdict"), /has changed/);
+      assert.ok(!(await student.sees(".agrees, img, .trace, .traces, #results pre")));
+      await undo();
+      for (const part of [".agrees", ".original img", "#results img"]) assert.ok(await student.sees(part), part);
+    }
+    await student.write('for i = 1, 8 do lockstep("measure overlays --seed " .. i) end\n');
+    assert.match((await student.press("#start", () => student.write("-- another"))).shown, /has changed/);
+  },
+
+  async "Reset and a second tab lose nothing"(student) {
+    await student.tab.click("#reset");
+    const original = await student.script();
+    await student.tab.type(".editor textarea", "-- first");
+    const first = await student.script();
+    await student.tab.click("#reset");
+    assert.equal(await student.script(), original);
+    await student.undo();
+    assert.equal(await student.script(), first);
+
+    const second = new Student(await browser.newPage(), student.root, student.width);
+    await second.open(LESSON);
+    assert.equal(await second.script(), first);
+    await second.write("-- second");
+    await second.tab.close();
+    await student.tab.bringToFront();
+    await student.tab.reload();
+    assert.equal(await student.script(), first);
+    await student.tab.click("#reset");
+    await student.tab.reload();
+    assert.equal(await student.script(), original);
+    await student.tab.click("#versions summary");
+    await student.tab.click("#versions li button");
+    assert.equal(await student.script(), "-- second");
+    assert.match(await student.text("#versions"), /-- first/);
+    await student.photograph("versions");
+  },
+
+  async "what an older site has stored opens, and a full storage is told"(student) {
+    await student.tab.evaluate(() => {
+      for (const storage of [localStorage, sessionStorage]) storage.clear();
+      localStorage.setItem("lockstep " + location.pathname, '{"files":{"raft-figure-8.lua":"-- old"},"rules":[],"seed":"5"}');
+    });
+    await student.tab.reload();
+    assert.deepEqual([await student.script(), await student.text("#seed")], ["-- old", "5"]);
+    await student.tab.evaluate(() => {
+      for (let size = 1 << 22, i = 0; size > 0; i++)
+        try {
+          localStorage.setItem("filler " + i, "x".repeat(size));
+        } catch {
+          size >>= 1;
+        }
+    });
+    await student.write("-- no room");
+    assert.ok(await student.sees("#unkept"));
+    await student.tab.evaluate(() => localStorage.clear());
+    await student.write("-- room again");
+    assert.ok(!(await student.sees("#unkept")));
+  },
+
+  async "a file goes up and down"(student) {
+    await student.upload("\ufeff-- größe\r\nprint 'up'\r\n");
+    await student.shows("#note", "This is your file");
+    assert.equal(await student.script(), "-- größe\nprint 'up'\n");
+    assert.match(await student.text("#versions"), /-- room again/);
+    for (const [bytes, says] of [[Buffer.from("\ufeffprint 'up'", "utf16le"), "UTF-8"], [" ".repeat(2 << 20), "1 MiB"]]) {
+      await student.upload(bytes);
+      await student.shows("#note", says);
+    }
+    if (kind !== "chromium") return; // the driver cannot direct Firefox's downloads
+    const path = `${screenshots}/raft-figure-8.lua`;
+    rmSync(path, { force: true });
+    await (await browser.target().createCDPSession()).send("Browser.setDownloadBehavior", { behavior: "allow", downloadPath: screenshots });
+    await student.tab.click(".download");
+    while (!existsSync(path)) await new Promise((resolve) => setTimeout(resolve, 50));
+    assert.equal(readFileSync(path, "utf8"), "-- größe\nprint 'up'\n");
+  },
+
+  async "a loop that prints can be stopped, and a page shows only some of its lines"(student) {
+    await student.write('group { protocol = "raft" }\nwhile true do print "again" end\n');
+    assert.equal((await student.press("#start", () => student.tab.click("#stop"))).shown, "The run was stopped.");
+    await student.write('for i = 1, 20000 do print(i) end\nerror "the end"\n');
+    const { printed } = await student.press();
+    assert.ok(printed.length < 140000);
+    assert.match(printed, /s +1 .*are left out here.* 20000 /s);
+    await student.tab.click("#reset");
+  },
+
+  async "the language of scripts is one click away"(student) {
+    await student.open(await student.tab.$eval(".manual a", (link) => link.href));
+    await student.tab.waitForSelector("h3#sentences");
+    for (const page of await student.tab.$$eval(".above a[href$='.html']:not([href^='..'])", (all) => [location.href, ...all.map((a) => a.href)])) {
+      await student.open(page);
+      const prose = await student.tab.$eval("main", (main) => {
+        for (const code of main.querySelectorAll("pre, code")) code.remove();
+        return main.textContent;
+      });
+      assert.doesNotMatch(prose, /\]\(|`|\|---|\*\*|<!--/);
+    }
+  },
+
+  async "a protocol of one's own runs, and its failed random run is replayed"(student) {
+    await student.open("index.html");
+    await student.open(await student.tab.$eval("#exercises a[href*=mine]", (link) => link.href));
+    assert.match((await student.press()).shown, /^Agrees/);
+    const right = await student.script();
+    await student.write(right.replace(/lockstep\.store\(.*?\)/, ""));
+    const [, failed] = /mistake, with (seed \d+: DURABLE.*) Replay/.exec((await student.press("#random")).shown);
+    const { shown, picture } = await student.press("#failed");
+    assert.ok(shown.includes(failed) && picture.includes("DURABLE"));
+    await student.seesPicture();
+    assert.ok(await (await student.opensTrace()).$eval("#violation", (button) => !button.hidden));
+    await student.photograph("replay");
+    await student.write(right);
+    assert.match((await student.press("#replay")).shown, /breaks no property/);
+    await student.tab.type("#options", "--nodes none");
+    assert.match((await student.press("#random")).shown, /^Error: .*--nodes/);
+  },
+};
+
+const phoneSteps = {
+  async "picture and trace can be read, and the trace's buttons take Enter"(student) {
+    await student.open(LESSON);
+    await student.tab.click("#reset");
+    await student.tab.$eval("figure img", (picture) => picture.decode());
+    assert.ok(await student.tab.$eval("figure img", (picture) => picture.getBoundingClientRect().width > 0.8 * picture.naturalWidth));
+    await student.open("traces/raft-figure-8-1.html");
+    await student.tab.focus("#next");
+    for (let i = 0; i < 3; i++) await student.tab.keyboard.press("Enter");
+    assert.equal(await student.tab.evaluate(() => viewer.view.shown.indexOf(viewer.view.selected)), 2);
+    await student.photograph("trace");
+    const right = await student.tab.evaluate(() => Math.max(...[...viewer.view.shown].map((item) => viewer.pointOf(item).x)));
+    assert.ok(right < student.width - 26, "a member is out of sight");
+  },
+};
+
 try {
   for (const [width, root] of [[1280, pathToFileURL(site + "/")], [375, `http://127.0.0.1:${server.address().port}/`]]) {
     const tab = await browser.newPage();
     await tab.setViewport({ width, height: 800 });
     const student = new Student(tab, root, width);
-    for (const [name, step] of Object.entries(steps)) {
+    for (const [name, step] of Object.entries({ ...steps, ...(width > 760 ? desktopSteps : phoneSteps) })) {
       console.log(`${kind}, ${width} pixels: ${name}`);
       await step(student);
       assert.deepEqual(student.complaints, []);

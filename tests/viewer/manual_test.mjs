@@ -80,6 +80,13 @@ for (const [width, height] of [[390, 800], [1300, 900]]) {
   await tab.selectOption("select", "");
   await tab.fill("#search input", "saga");
   assert.ok((await books()).has("Library"));
+  await tab.fill("#search input", "node");
+  const titles = await tab.locator("#results a").allTextContents();
+  assert.equal(await tab.textContent("#count"), `Sections found: ${titles.length}.`);
+  const inTitle = titles.map((title) => /\bnodes?\b/i.test(title));
+  assert.ok(titles.length > 100 && inTitle[0] && inTitle.lastIndexOf(true) < inTitle.indexOf(false), "titles come first");
+  await tab.locator("#results li").last().scrollIntoViewIfNeeded();
+  await tab.waitForSelector("#results li:last-child p");
   await tab.fill("#search input", "qqqzzz <b>: ^~*");
   await tab.fill("#search input", "qqqzzz");
   assert.equal(await tab.locator("#results li").count(), 0);

@@ -17,22 +17,24 @@
     const stem = ending?.exec(wanted)[1] ?? wanted;
     const figure = /^( \d+){2,}$/.test(wanted) ? new RegExp(wanted + "(?!\\d)") : null;
     const isAmong = (words) => figure?.test(words) ?? (stem !== "" && words.includes(stem));
-    return { filler, isIn: (lesson) => isAmong(lesson.dataset.words) };
+    return { filler, isIn: (lesson, part) => isAmong(lesson.dataset[part]) };
   };
+
+  // What is found moves into one list, in which a title comes before a mention. Without words all are in their chapters.
+  const lessons = all(".lessons li");
+  const chapterOf = new Map(lessons.map((lesson) => [lesson, lesson.parentNode]));
 
   const show = () => {
     const typed = lower(search.value).split(" ").filter((word) => word !== "").map(term);
     const terms = typed.every(({ filler }) => filler) ? typed : typed.filter(({ filler }) => !filler);
-    const lessons = all(".lessons li");
-    for (const lesson of lessons) lesson.hidden = !terms.every(({ isIn }) => isIn(lesson));
-    for (const paths of all("#paths")) paths.hidden = typed.length > 0;
-    const links = all(".chapters a");
-    all("section").forEach((chapter, i) => {
-      chapter.hidden = links[i].hidden = all("li", chapter).every((lesson) => lesson.hidden);
-    });
-    const found = lessons.filter((lesson) => !lesson.hidden).length;
+    for (const lesson of lessons) lesson.hidden = !terms.every(({ isIn }) => isIn(lesson, "words"));
+    const rank = (lesson) => terms.filter(({ filler, isIn }) => !filler && isIn(lesson, "title")).length;
+    const found = lessons.filter((lesson) => !lesson.hidden);
+    if (typed.length === 0) for (const lesson of lessons) chapterOf.get(lesson).append(lesson);
+    else document.getElementById("found").replaceChildren(...found.toSorted((a, b) => rank(b) - rank(a)));
+    for (const part of all("#paths, .chapters, section, body > details")) part.hidden = typed.length > 0;
     document.getElementById("count").value =
-      found === 0 ? "No lesson has all of these words." : `${found} of ${lessons.length} lessons`;
+      found.length === 0 ? "No lesson has all of these words." : `${found.length} of ${lessons.length} lessons`;
   };
 
   // A picture is loaded when it comes into sight. Chromium does not do that by itself for files, but loads all.
@@ -54,7 +56,7 @@
       show();
     });
     search.addEventListener("keydown", (event) => {
-      if (event.key === "Enter") document.querySelector(".lessons li:not([hidden]) a")?.click();
+      if (event.key === "Enter") document.querySelector("#found a")?.click();
     });
   }
 }

@@ -3,18 +3,56 @@
 //
 // It is sent {module, files, scenario, seed, rules}, where `files` has a text for each name. It answers with either
 // {verdict, sentence, expectations, printed, picture, traces: [{heading, page}], memory} or {failure, printed, memory}.
-// With the words of a `command` in place of the scenario, the answer is {status, printed, memory}.
+// With the words of a `command` in place of the scenario, the answer is {status, printed, memory}, and with `drawn` it
+// also has the picture and the trace. Until then it may send {progress}. A picture or a page is null if it is too large.
 const MEMORY_MAX = 512 << 20; // of a lesson together with the command that it runs
 const MEMORY_FIRST = 32 << 20; // as INITIAL_MEMORY in cmake/browser.cmake
 const PAGE_BYTES = 64 << 10;
+// A page that had to lay out more than this would freeze.
+const [PRINTED_MAX, PICTURE_MAX, TRACE_MAX] = [128 << 10, 2 << 20, 32 << 20];
 
 class Lack extends Error {}
 const MORE_MEMORY = "more memory than a page may take";
 
 const textOf = (bytes) => new TextDecoder().decode(bytes ?? new Uint8Array());
 
+// Takes what a run prints, and keeps its beginning and its end.
+class Terminal {
+  #head = "";
+  #tail = "";
+  #leftOut = 0;
+  #line = ""; // of the standard error, which a carriage return erases
+  #decoders = { 1: new TextDecoder(), 2: new TextDecoder() };
+
+  write(descriptor, bytes) {
+    let text = this.#decoders[descriptor].decode(bytes, { stream: true });
+    if (descriptor === 2) {
+      const lines = (this.#line + text).replaceAll("\x1b[K", "").split("\n").map((line) => line.split("\r").pop());
+      this.#line = lines.pop();
+      if (this.#line !== "" && text.includes("\r")) self.postMessage({ progress: this.#line.trim() });
+      text = lines.map((line) => line + "\n").join("");
+    }
+    const room = PRINTED_MAX / 2 - this.#head.length;
+    this.#head += text.slice(0, room);
+    this.#tail += text.slice(room);
+    if (this.#tail.length > PRINTED_MAX) this.#trim();
+  }
+
+  #trim() {
+    this.#leftOut += Math.max(0, this.#tail.length - PRINTED_MAX / 2);
+    this.#tail = this.#tail.slice(-PRINTED_MAX / 2);
+  }
+
+  text() {
+    this.#trim();
+    const gap = `\n… ${this.#leftOut} characters are left out here, because a page shows ${PRINTED_MAX >> 10} KiB …\n`;
+    return this.#head + (this.#leftOut > 0 ? gap : "") + this.#tail + this.#line;
+  }
+}
+
 // Runs an instance as a process would run. Returns its status, or the exception that ended it, and a reader of its files.
-function execute(module, words, files, input, memoryMax) {
+// Without a terminal it prints to the file "printed".
+function execute(module, words, files, input, memoryMax, terminal) {
   const memory = new WebAssembly.Memory({ initial: MEMORY_FIRST / PAGE_BYTES, maximum: memoryMax / PAGE_BYTES });
   const ended = { status: null, exception: null, memory: 0 };
   const host = {
@@ -59,8 +97,13 @@ function execute(module, words, files, input, memoryMax) {
   for (const [name, text] of Object.entries(files)) FS.writeFile(name, text);
   FS.writeFile("/input", input);
   FS.open("/input", "r"); // the descriptors 0, 1 and 2
-  FS.open("/results/printed", "a");
-  FS.open("/results/printed", "a");
+  for (const descriptor of [1, 2]) {
+    const stream = FS.open("/results/printed", "a");
+    if (terminal === undefined) continue;
+    const write = (_, heap, from, size) => (terminal.write(descriptor, heap.slice(from, from + size)), size);
+    stream.stream_ops = { ...stream.stream_ops, write };
+    if (descriptor === 2) stream.tty = {}; // so that a campaign shows its progress
+  }
   try {
     program.callMain(words);
   } catch (exception) {
@@ -77,16 +120,26 @@ function explain(exception) {
   return `The laboratory has stopped: ${exception?.message ?? exception}`;
 }
 
-function runJob({ module, files, command, scenario, seed, rules }) {
-  const ended = execute(module, command ?? ["lesson", scenario, seed, ...rules], files, "", MEMORY_MAX);
-  const always = { printed: textOf(ended.read("printed")), memory: ended.memory };
+function runJob({ module, files, command, drawn, scenario, seed, rules }) {
+  const terminal = new Terminal();
+  const pictures = drawn ? ["--diagram", "/results/picture.svg", "--html", "/results/trace-1.html"] : [];
+  const words = command === undefined ? ["lesson", scenario, seed, ...rules] : [...command, ...pictures];
+  const ended = execute(module, words, files, "", MEMORY_MAX, terminal);
+  const always = { printed: terminal.text(), memory: ended.memory };
+  const read = (name, bytesMax) => {
+    const bytes = ended.read(name);
+    return bytes?.length > bytesMax ? null : textOf(bytes);
+  };
+  const drawings = (headings) => ({
+    picture: read("picture.svg", PICTURE_MAX),
+    traces: headings.map((heading, i) => ({ heading, page: read(`trace-${i + 1}.html`, TRACE_MAX) })),
+  });
   if (ended.exception !== null) return { ...always, failure: explain(ended.exception) };
-  if (command !== undefined) return { ...always, status: ended.status };
+  if (command !== undefined) return { ...always, status: ended.status, ...(drawn && drawings([""])) };
   if (ended.status !== 0) return { ...always, failure: always.printed.trimEnd().split("\n").pop() };
-  const { headings, ...report } = JSON.parse(textOf(ended.read("report.json")));
+  const { headings, ...report } = JSON.parse(read("report.json", Infinity));
   if (/region has room|no memory for/.test(report.sentence)) return { ...always, failure: explain(new Lack(MORE_MEMORY)) };
-  const traces = headings.map((heading, i) => ({ heading, page: textOf(ended.read(`trace-${i + 1}.html`)) }));
-  return { ...always, ...report, picture: textOf(ended.read("picture.svg")), traces };
+  return { ...always, ...report, ...drawings(headings) };
 }
 
 self.onmessage = ({ data }) => {

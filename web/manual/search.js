@@ -1,6 +1,5 @@
 // The page of the search: ranks the SECTIONS of the manual with lunr. The words and the book stay in the address.
 "use strict";
-const SHOWN_MAX = 30;
 const EXCERPT = 240;
 const form = document.getElementById("search");
 
@@ -14,7 +13,8 @@ const index = lunr(function () {
 });
 
 // The text of a section has HTML's entities in it.
-const plain = (html) => new DOMParser().parseFromString(html.replaceAll("<", "&lt;"), "text/html").body.textContent;
+const decoder = document.createElement("textarea");
+const plain = (html) => ((decoder.innerHTML = html.replaceAll("<", "&lt;")), decoder.value);
 
 function element(name, ...children) {
   const made = document.createElement(name);
@@ -34,12 +34,31 @@ function excerpt(text, stems) {
   return shown;
 }
 
+// A common word is in a thousand sections, so an excerpt is made only when its result comes near the screen.
+const excerpts = new WeakMap();
+const sight = new IntersectionObserver((changes) => {
+  for (const { target } of changes.filter((change) => change.isIntersecting)) {
+    target.append(excerpts.get(target)());
+    sight.unobserve(target);
+  }
+}, { rootMargin: "100% 0px" });
+
 function result({ ref, matchData }) {
   const section = SECTIONS[ref];
   const link = element("a", plain(section.title));
   link.href = section.location;
-  return element("li", link, element("small", `${section.book} › ${plain(section.page)}`),
-    excerpt(plain(section.text), Object.keys(matchData.metadata)));
+  const item = element("li", link, element("small", `${section.book} › ${plain(section.page)}`));
+  excerpts.set(item, () => excerpt(plain(section.text), Object.keys(matchData.metadata)));
+  sight.observe(item);
+  return item;
+}
+
+// A title with all the words comes first, that of a page before that of a section. Then come the sections whose title
+// has the words together with their page's, and then those that mention them. Within each kind lunr's order stays.
+function rank({ ref, matchData }, wanted) {
+  const count = (...fields) => Object.values(matchData.metadata).filter((term) => fields.some((field) => field in term)).length;
+  if (count("title") >= wanted) return SECTIONS[ref].title === SECTIONS[ref].page ? 3 : 2;
+  return count("title", "page") >= wanted ? 1 : 0;
 }
 
 function search() {
@@ -49,10 +68,12 @@ function search() {
   let all = words.length ? index.query((query) => query.term(words)) : [];
   if (words.length && !all.length) // perhaps the word is not typed to its end
     all = index.query((query) => query.term(words, { wildcard: lunr.Query.wildcard.TRAILING, usePipeline: false }));
-  const found = all.filter(({ ref }) => !book || SECTIONS[ref].book === book);
+  const wanted = new Set(words.map((word) => lunr.stemmer(word.clone()).toString())).size;
+  const found = all.filter(({ ref }) => !book || SECTIONS[ref].book === book).sort((a, b) => rank(b, wanted) - rank(a, wanted));
   const elsewhere = all.length > found.length ? ` The other books have ${all.length - found.length}.` : "";
   document.getElementById("count").textContent = words.length ? `Sections found: ${found.length}.${elsewhere}` : "";
-  document.getElementById("results").replaceChildren(...found.slice(0, SHOWN_MAX).map(result));
+  sight.disconnect();
+  document.getElementById("results").replaceChildren(...found.map(result));
 }
 
 const asked = new URLSearchParams(location.search);

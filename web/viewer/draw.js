@@ -364,20 +364,28 @@ function drawItems(first, end, close) {
   }
 }
 
+/* As much of the words as has room between `left` and the map. The panel of details has the rest. */
+function fitted(words, left, character = CHARACTER) {
+  const most = Math.max(2, Math.floor((size.width - layout.map - left) / character));
+  return words.length > most ? words.slice(0, most - 1) + "…" : words;
+}
+
 function drawItemWords(i, x, y, mark) {
   let words = wordsOf(i);
   if (view.causal && !isMark(i) && vectors() !== null && trace.lines.length <= 9) {
     const clock = "[" + Array.from(vectorOf(i)).join(" ") + "]";
     words = words === "" ? clock : words + " " + clock;
   }
-  if (words === "") return;
-  const width = words.length * CHARACTER + 8;
-  const sides =
-    x + 9 + width > size.width - MAP_WIDTH && x - 9 - width > GUTTER ? [x - 9 - width] : [x + 9, x - 9 - width];
+  if (words === "" || x < 0 || x > size.width) return;
+  words = fitted(words, layout.gutter + 8);
+  const width = words.length * CHARACTER + 8,
+    last = size.width - layout.map - width;
+  const beside = [x + 9, x - 9 - width].filter((left) => left <= last && (left > layout.gutter || left > x));
+  const sides = beside.length > 0 ? beside : [last];
   const candidates = [0, 7, 13].flatMap((down) =>
     sides.map((left) => [left, y - 15 + down, left + width, y - 2 + down]),
   );
-  const { box } = place(candidates.filter((candidate) => candidate[0] > GUTTER || candidate[0] === x + 9));
+  const { box } = place(candidates);
   boxes.push(box);
   paint.fillStyle = colours.back;
   paint.globalAlpha = 0.88;
@@ -427,7 +435,7 @@ function drawClient(i, x, y, close) {
   paint.arc(from, y, i === view.selected ? 5 : 3, 0, 7);
   paint.fill();
   if (!close) return;
-  const words = text.length > 64 ? text.slice(0, 63) + "…" : text;
+  const words = fitted(text.length > 64 ? text.slice(0, 63) + "…" : text, from + 7);
   boxes.push([from + 7, y - 13, from + 7 + words.length * CHARACTER, y - 1]);
   drawWords(words, from + 7, y - 4, colours.dim, false);
 }
@@ -456,8 +464,9 @@ function drawViolations() {
     paint.font = "600 11.5px " + FONT;
     paint.lineWidth = 3.5;
     paint.strokeStyle = colours.back;
-    paint.strokeText("✘ " + string(trace.text[i]), GUTTER + 4, y + 4);
-    paint.fillText("✘ " + string(trace.text[i]), GUTTER + 4, y + 4);
+    const words = fitted("✘ " + string(trace.text[i]), layout.gutter + 4, 7);
+    paint.strokeText(words, layout.gutter + 4, y + 4);
+    paint.fillText(words, layout.gutter + 4, y + 4);
   }
 }
 
@@ -467,17 +476,17 @@ function drawHead() {
   paint.fillStyle = colours.edge;
   paint.fillRect(0, HEAD - 1, size.width, 1);
   paint.textAlign = "center";
-  paint.font = "600 13.5px " + FONT;
+  paint.font = (layout === WIDE ? "600 13.5px " : "600 11px ") + FONT;
   trace.lines.forEach((_, l) => {
     if (Number.isNaN(columns[l])) return;
     paint.fillStyle = colours.ink;
-    paint.fillText(lineName(l), columns[l], 21);
+    paint.fillText(lineName(l), columns[l], 21, columns.spacing - 4);
   });
   paint.fillStyle = colours.dim;
   paint.font = "12px " + FONT;
-  if (view.hasClients) paint.fillText("clients", columns.clientX + 6, 21);
+  if (view.hasClients) paint.fillText("clients", columns.clientX + (layout === WIDE ? 6 : -4), 21);
   paint.textAlign = "left";
-  paint.fillText("seconds", 8, 21);
+  paint.fillText(layout === WIDE ? "seconds" : "s", 8, 21);
 }
 
 function drawTimes(first, end) {
@@ -490,7 +499,7 @@ function drawTimes(first, end) {
       y = toPixel(view.y[i]);
     if (y < HEAD + 6 || y - last < 22) continue;
     last = y;
-    paint.fillText((trace.at[i] / 1e9).toFixed(5), GUTTER - 16, y + 3.5);
+    paint.fillText((trace.at[i] / 1e9).toFixed(layout.decimals), layout.gutter - (layout === WIDE ? 16 : 3), y + 3.5);
     p = Math.max(p, firstShown(toValue(y + 22)) - 1);
   }
   paint.textAlign = "left";

@@ -114,9 +114,10 @@ function themeChanged() {
 
 function resize() {
   size = { width: stage.clientWidth, height: stage.clientHeight };
+  layout = size.width < 560 ? NARROW : WIDE;
   for (const [target, width] of [
     [canvas, size.width],
-    [map, MAP_WIDTH],
+    [map, layout.map],
   ]) {
     target.width = width * devicePixelRatio;
     target.height = size.height * devicePixelRatio;
@@ -162,11 +163,18 @@ function listenToKeys() {
     if (event.ctrlKey || event.metaKey || event.altKey || document.getElementById("keys").open) return;
     if (inSearch && event.key === "Enter") return nextMatch(event.shiftKey ? -1 : 1);
     if (inSearch && event.key === "Escape") return canvas.focus();
-    if (inSearch || !(event.key in keys)) return;
+    if (inSearch || !(event.key in keys) || (event.key === "Enter" && event.target.closest("button"))) return;
     event.preventDefault();
     keys[event.key]();
   });
-  const button = (id, act) => document.getElementById(id).addEventListener("click", () => (act(), canvas.focus()));
+  /* After a click, Enter follows the message again. A button that the keyboard has pressed keeps the focus. */
+  const button = (id, act) =>
+    document.getElementById(id).addEventListener("click", (event) => {
+      act();
+      if (event.detail > 0) canvas.focus({ preventScroll: true });
+    });
+  button("previous", keys.ArrowUp);
+  button("next", keys.ArrowDown);
   button("zoom-in", () => zoom(1.5));
   button("zoom-out", () => zoom(1 / 1.5));
   button("fit", fit);
@@ -203,7 +211,7 @@ function listenToMouse() {
     const dx = event.offsetX - drag.x,
       dy = event.offsetY - drag.y;
     if (!drag.moved && Math.hypot(dx, dy) < 4) return;
-    view.panX = columns.spacing > 111 ? 0 : Math.min(0, view.panX + dx); // columns that all fit stay where they are
+    view.panX = Math.max(-columns.overflow, Math.min(0, view.panX + dx));
     pan(-dy);
     drag = { x: event.offsetX, y: event.offsetY, moved: true };
   });

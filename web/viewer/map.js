@@ -6,12 +6,12 @@ let mapPicture = null;
 function drawMapPicture() {
   const height = size.height,
     lines = trace.lines.length,
-    width = MAP_WIDTH - 16;
-  mapPicture = new OffscreenCanvas(MAP_WIDTH * devicePixelRatio, Math.max(1, height * devicePixelRatio));
+    width = layout.map - 16;
+  mapPicture = new OffscreenCanvas(layout.map * devicePixelRatio, Math.max(1, height * devicePixelRatio));
   const brush = mapPicture.getContext("2d");
   brush.scale(devicePixelRatio, devicePixelRatio);
   brush.fillStyle = colours.panel;
-  brush.fillRect(0, 0, MAP_WIDTH, height);
+  brush.fillRect(0, 0, layout.map, height);
   const pixel = (value) => (value / Math.max(1e-9, view.end)) * (height - 4) + 2;
   for (const span of trace.spans) {
     if (span.kind !== CUT) continue;
@@ -19,7 +19,7 @@ function drawMapPicture() {
       to = span.last < 0 ? height : pixel(view.y[span.last]);
     brush.fillStyle = colours.lane;
     brush.globalAlpha = 0.3;
-    brush.fillRect(0, from, MAP_WIDTH, Math.max(1, to - from));
+    brush.fillRect(0, from, layout.map, Math.max(1, to - from));
   }
   const rows = Math.ceil(height / 2),
     counts = new Uint32Array(rows * lines);
@@ -47,10 +47,10 @@ function drawMapPicture() {
           to = span.last < 0 ? height : pixel(view.y[span.last]);
         brush.fillRect(8 + l * step + step * 0.4, from, Math.max(1, step * 0.2), Math.max(2, to - from));
       });
-  for (const i of violations) brush.fillRect(0, pixel(view.y[i]) - 1, MAP_WIDTH, 3);
+  for (const i of violations) brush.fillRect(0, pixel(view.y[i]) - 1, layout.map, 3);
   if (view.hit) {
     brush.fillStyle = colours.pick;
-    for (const i of view.hits) brush.fillRect(MAP_WIDTH - 7, pixel(view.y[i]) - 1, 6, 2);
+    for (const i of view.hits) brush.fillRect(layout.map - 7, pixel(view.y[i]) - 1, 6, 2);
   }
 }
 
@@ -64,11 +64,11 @@ function drawMapFrame() {
     to = Math.min(size.height, pixel(view.top + visibleHeight()));
   mapPaint.fillStyle = colours.pick;
   mapPaint.globalAlpha = 0.14;
-  mapPaint.fillRect(0, from, MAP_WIDTH, Math.max(3, to - from));
+  mapPaint.fillRect(0, from, layout.map, Math.max(3, to - from));
   mapPaint.globalAlpha = 1;
   mapPaint.strokeStyle = colours.pick;
   mapPaint.lineWidth = 1.5;
-  mapPaint.strokeRect(0.75, from, MAP_WIDTH - 1.5, Math.max(3, to - from));
+  mapPaint.strokeRect(0.75, from, layout.map - 1.5, Math.max(3, to - from));
 }
 
 function moveByMap(event) {

@@ -33,8 +33,8 @@ function tableOf(rows) {
 }
 
 function linkTo(item, text) {
-  const link = element("span", "link", text);
-  link.addEventListener("click", () => select(item, true));
+  const link = element("button", "link", text);
+  link.addEventListener("click", () => (select(item, true), canvas.focus({ preventScroll: true })));
   return link;
 }
 

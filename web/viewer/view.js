@@ -1,9 +1,9 @@
 /* What is shown, and where: filters, the vertical axis, and the columns. */
-const GUTTER = 86,
-  CLIENT_ROOM = 150,
-  MAP_WIDTH = 74,
-  HEAD = 34,
-  RIGHT_ROOM = 150;
+const HEAD = 34;
+/* The widths of the times, the clients, the margin and the map, the least distance of columns, and a time's decimals. */
+const WIDE = { gutter: 86, clients: 150, right: 150, map: 74, spacing: 110, decimals: 5 },
+  NARROW = { gutter: 44, clients: 52, right: 20, map: 26, spacing: 40, decimals: 3 };
+let layout = WIDE;
 
 const view = {
   lineOn: trace.lines.map(() => true),
@@ -132,14 +132,15 @@ function firstShown(value) {
 let columns = []; // x of each line, NaN: not shown
 let size = { width: 800, height: 600 };
 function layoutColumns() {
-  const left = GUTTER + (view.hasClients ? CLIENT_ROOM : 24),
+  const left = layout.gutter + (view.hasClients ? layout.clients : 24),
     lines = trace.lines.map((_, l) => l).filter((l) => view.lineOn[l]);
-  const room = size.width - left - RIGHT_ROOM - MAP_WIDTH;
-  const spacing = Math.max(110, Math.min(330, room / Math.max(1, lines.length - 1)));
+  const room = size.width - left - layout.right - layout.map;
+  const spacing = Math.max(layout.spacing, Math.min(330, room / Math.max(1, lines.length - 1)));
   columns = trace.lines.map(() => NaN);
   lines.forEach((line, place) => (columns[line] = left + place * spacing + view.panX));
   columns.spacing = spacing;
-  columns.clientX = GUTTER + 14;
+  columns.overflow = Math.max(0, (lines.length - 1) * spacing - room); // so far they can be dragged
+  columns.clientX = layout.gutter + 14;
 }
 
 const toPixel = (value) => HEAD + 16 + (value - view.top) * view.scale;

@@ -63,7 +63,8 @@ function placeAlong(arrows, characters) {
       for (const up of [4, 11, -9]) {
         const x = x1 + t * (x2 - x1),
           y = curveY(y1, bendY, y2, t) - up;
-        if (y > HEAD + 9 && y < size.height) candidates.push([x - half, y - 9, x + half, y + 3]);
+        const within = x - half >= 0 && x + half <= size.width - layout.map;
+        if (within && y > HEAD + 9 && y < size.height) candidates.push([x - half, y - 9, x + half, y + 3]);
       }
     const { box, clash } = place(candidates);
     if (clash === 0) return box;

@@ -196,6 +196,10 @@ static bool read_lesson(const char *folder, const char *file, struct lesson *out
     out->protocols = protocols_of(script);
     read_comment(out, script);
     out->words = words_of(out);
+    struct lesson_text title;
+    write_words(lesson_text_begin(&title), out->name);
+    write_words(title.out, out->title);
+    out->title_words = lesson_text_end(&title);
     return true;
 }
 
@@ -254,7 +258,8 @@ void lesson_index_free(struct lesson_index *index)
 {
     for (struct lesson *at = index->lessons; at < index->lessons + index->count; at++) {
         char *texts[] = {at->name, at->path,  at->script,    at->title, at->chapter, at->text,
-                         at->tags, at->rules, at->protocols, at->real,  at->words, at->keywords};
+                         at->tags, at->rules, at->protocols, at->real,  at->words, at->keywords,
+                         at->title_words};
         for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
             free(texts[i]);
     }
@@ -301,8 +306,9 @@ static bool is_numbering(const char *word)
     return isdigit((unsigned char)word[0]) && (strcmp(word + 1, ".") == 0 || strcmp(word + 1, ":") == 0);
 }
 
-/* `word` is one word of a query, as it was typed. Tells also whether it is a filler. */
-static bool has_word(const struct lesson *lesson, struct span word, bool *filler)
+/* `word` is one word of a query, as it was typed. Unless it is a tag, it is looked for in `words`. Tells also whether
+ * it is a filler. */
+static bool has_word(const struct lesson *lesson, const char *words, struct span word, bool *filler)
 {
     struct lesson_text text;
     *filler = false;
@@ -313,7 +319,7 @@ static bool has_word(const struct lesson *lesson, struct span word, bool *filler
     char *wanted = lesson_text_end(&text);
     *filler = text.size == 0 || is_numbering(typed) || lesson_list_has(course_fillers, span_string(wanted + 1));
     cut_ending(wanted, text.size);
-    bool found = text.size > 0 && has_words(lesson->words, wanted);
+    bool found = text.size > 0 && has_words(words, wanted);
     free(wanted);
     free(typed);
     return found;
@@ -323,11 +329,21 @@ bool lesson_matches(const struct lesson *lesson, const char *query)
 {
     bool only_fillers = true, has_fillers = true;
     for (struct span word; lesson_list_next(&query, &word);) {
-        bool filler, found = has_word(lesson, word, &filler);
+        bool filler, found = has_word(lesson, lesson->words, word, &filler);
         if (!filler && !found)
             return false;
         only_fillers = only_fillers && filler;
         has_fillers = has_fillers && found;
     }
     return !only_fillers || has_fillers;
+}
+
+size_t lesson_rank(const struct lesson *lesson, const char *query)
+{
+    size_t rank = 0;
+    for (struct span word; lesson_list_next(&query, &word);) {
+        bool filler, found = has_word(lesson, lesson->title_words, word, &filler);
+        rank += found && !filler;
+    }
+    return rank;
 }

@@ -25,6 +25,7 @@ struct lesson {
     char *tags, *rules, *protocols; /* lists: words with spaces between them */
     char *real;                     /* its commands for real nodes, one a line; or empty */
     char *words;                    /* all that is searched, in lower case, each word behind one space */
+    char *title_words;              /* the same of its name and title alone */
 };
 
 struct lesson_index {
@@ -41,6 +42,9 @@ void lesson_index_free(struct lesson_index *index);
  * must begin a word of the lesson, but for an ending such as -s or -ing. Filler words and punctuation count only in a
  * query that has nothing else. web/lessons/lessons.js does the same. */
 bool lesson_matches(const struct lesson *lesson, const char *query);
+
+/* How many words of the query, fillers aside, its name and title have. Lessons with more are listed first. */
+size_t lesson_rank(const struct lesson *lesson, const char *query);
 
 /* Takes the next word of a list; false at its end. */
 bool lesson_list_next(const char **list, struct span *word);

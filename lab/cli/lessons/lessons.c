@@ -19,8 +19,25 @@ struct arguments {
 
 /* ---- searching ---- */
 
-/* Moves the lessons that match to the front, in their order, and returns those. */
-static struct lesson_index search(struct lesson_index *index, int count, char **words)
+/* Keeps the order among lessons of the same rank. */
+static void sort_by_rank(struct lesson_index *found, const char *query)
+{
+    size_t *ranks = lesson_must(calloc(found->count + 1, sizeof *ranks));
+    for (size_t i = 0; i < found->count; i++) {
+        struct lesson lesson = found->lessons[i];
+        size_t rank = lesson_rank(&lesson, query), at = i;
+        for (; at > 0 && ranks[at - 1] < rank; at--) {
+            found->lessons[at] = found->lessons[at - 1];
+            ranks[at] = ranks[at - 1];
+        }
+        found->lessons[at] = lesson;
+        ranks[at] = rank;
+    }
+    free(ranks);
+}
+
+/* Moves the lessons that match to the front, in their order unless they are `ranked`, and returns those. */
+static struct lesson_index search(struct lesson_index *index, int count, char **words, bool ranked)
 {
     struct lesson_index found = {.lessons = index->lessons, .bundled = index->bundled};
     struct lesson_text text;
@@ -35,6 +52,8 @@ static struct lesson_index search(struct lesson_index *index, int count, char **
         index->lessons[found.count++] = index->lessons[i];
         index->lessons[i] = other;
     }
+    if (ranked)
+        sort_by_rank(&found, query);
     free(query);
     return found;
 }
@@ -170,7 +189,7 @@ static int lessons(int argc, char **argv)
     const char *folder = index.bundled ? bundled : arguments.folder;
     if (!lesson_index_read(folder, &index))
         return CLI_FAILED;
-    struct lesson_index found = search(&index, count, argv + 1);
+    struct lesson_index found = search(&index, count, argv + 1, arguments.site == NULL);
     struct lesson_paths paths = {0}; /* a search has none, since it would lack some of their lessons */
     if (count > 0 || lesson_paths_read(folder, &found, &paths))
         status = answer(&found, &paths, arguments, count == 1 ? argv[1] : NULL);

@@ -12,6 +12,7 @@
 #include "lab/cli/lessons/course.h"
 #include "lab/cli/lessons/html.h"
 #include "lab/cli/lessons/recipes.h"
+#include "lab/cli/lessons/site_manual.h"
 #include "lab/cli/lessons/site_runner.h"
 #include "lab/cli/scenario_draw.h"
 
@@ -95,6 +96,20 @@ static bool save_text(const void *text, const char *folder, const char *name)
     return save(&copy, folder, name);
 }
 
+static bool write_manual(const char *folder)
+{
+    bool written = make_folder(folder, "manual") && save_text(manual_script, folder, "manual/markdown.js");
+    for (const struct site_manual_page *at = site_manual_pages; written && at->name != NULL; at++) {
+        char name[NAME_MAX + 32];
+        struct lesson_text page;
+        snprintf(name, sizeof name, "manual/%s.html", at->name);
+        write_head(lesson_text_begin(&page), at->title, "../");
+        site_manual_write_page(page.out, at);
+        written = save(&page, folder, name);
+    }
+    return written;
+}
+
 static bool write_exercises(const char *folder)
 {
     struct site_exercises exercises;
@@ -124,7 +139,7 @@ static bool write_runner(const struct lesson_index *index, const char *module_pa
                                        save_text(runner_frame, folder, "traces/frame.html") &&
                                        save_text(runner_frame_script, folder, "traces/frame.js")));
     free(module);
-    return written && (!index->bundled || write_exercises(folder));
+    return written && write_manual(folder) && (!index->bundled || write_exercises(folder));
 }
 
 /* ---- a lesson's page ---- */
@@ -189,20 +204,30 @@ static void write_commands(FILE *out, const char *above, char *commands)
     free(commands);
 }
 
+/* What belongs to the lesson as it came. web/lessons/runner.js folds it away while the editor has something else. */
+static void begin_original(FILE *out, const char *what)
+{
+    fprintf(out, "<details class=\"original\" open><summary hidden>%s of the lesson without your changes</summary>\n",
+            what);
+}
+
 static void write_page(FILE *out, const struct lesson_index *index, const struct lesson *lesson,
                        const struct scenario_drawn *drawn, const char *printed)
 {
     write_head(out, lesson->title, "../");
     write_heading(out, index, lesson);
+    begin_original(out, drawn->report.runs > 0 ? "The picture and traces" : "The picture");
     if (drawn->report.verdict != SCENARIO_AGREES)
         write_text(out, "<p class=\"wrong\">This lesson does not hold: ", drawn->report.sentence, "</p>\n");
     write_picture(out, lesson);
     write_traces(out, lesson, drawn);
+    fputs("</details>\n", out);
     lesson_runner_write(out, lesson, drawn->report.runs > 0);
+    begin_original(out, "The commands, output and script");
     write_commands(out, "<h2>Run it</h2>\n<pre id=\"run\">", recipe_to_run(index, lesson));
     fprintf(out, "<details%s>", drawn->report.commands > 0 ? " open" : "");
     write_text(out, "<summary>What it prints</summary><pre>", printed, "</pre></details>\n");
-    write_text(out, "<details><summary>The script</summary><pre>", lesson->script, "</pre></details>\n");
+    write_text(out, "<details><summary>The script</summary><pre>", lesson->script, "</pre></details>\n</details>\n");
     write_commands(out,
                    "<h2>Break it</h2>\n<p>Switch off a rule, and see what goes wrong without it.</p>\n"
                    "<pre id=\"break\">",
@@ -264,6 +289,7 @@ static bool begins_chapter(const struct lesson_index *index, const struct lesson
 static void write_entry(FILE *out, const struct lesson *lesson)
 {
     write_text(out, "<li data-words=\"", lesson->words, "\"");
+    write_text(out, " data-title=\"", lesson->title_words, "\"");
     write_text(out, " data-tags=\"", lesson->tags, "\">");
     write_address(out, "<a href=\"lessons/", span_string(lesson->name), ".html\">");
     write_address(out, "<img alt=\"\" data-src=\"lessons/", span_string(lesson->name), ".svg\">");
@@ -280,6 +306,7 @@ static void write_index(FILE *out, const struct lesson_index *index, const struc
           "aria-label=\"Search\" placeholder=\"Search: domino, 2PC, vector clocks, FD-6\" autocomplete=\"off\"",
           out);
     write_text(out, " data-fillers=\"", course_fillers, "\"> <output id=\"count\"></output></p>\n");
+    fputs("<ul id=\"found\" class=\"lessons\"></ul>\n", out);
     lesson_paths_write_list(out, paths);
     fputs("<nav class=\"chapters\">\n", out);
     for (const struct lesson *lesson = index->lessons; lesson < end; lesson++) {

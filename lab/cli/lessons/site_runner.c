@@ -9,9 +9,10 @@
 #include <string.h>
 
 #include "lab/cli/lessons/html.h"
+#include "lab/cli/lessons/site_manual.h"
+#include "lab/cli/lessons/site_rules.h"
 #include "lab/cli/scenario_folder.h"
 #include "lab/own/own.h"
-#include "protocol/registry.h"
 #include "tools/installed.h"
 #include "tools/words.h"
 
@@ -73,31 +74,14 @@ static void end_section(FILE *out)
         out);
 }
 
-/* A rule is switched off in every run of the script, so only a lesson with a single protocol offers all of its. */
-static void write_other_rules(FILE *out, const struct lesson *lesson)
-{
-    for (const struct protocol *const *at = protocol_registry(); *at != NULL; at++) {
-        const char *protocols = lesson->protocols;
-        struct span first, second;
-        if (!lesson_list_next(&protocols, &first) || lesson_list_next(&protocols, &second) ||
-            !span_equal(first, span_string((*at)->name)))
-            continue;
-        for (const char *const *rule = (*at)->ablations; rule != NULL && *rule != NULL; rule++)
-            if (!lesson_list_has(lesson->rules, span_string(*rule)))
-                write_text(out, "", *rule, " ");
-    }
-}
-
 void lesson_runner_write(FILE *out, const struct lesson *lesson, bool has_group)
 {
-    write_text(out, "<section id=\"try\" data-scenario=\"", lesson->name, ".lua\"");
-    if (has_group) {
-        write_text(out, " data-seeded data-rules=\"", lesson->rules, "\" data-other-rules=\"");
-        write_other_rules(out, lesson);
-        putc('"', out);
-    }
+    write_text(out, "<section id=\"try\" data-scenario=\"", lesson->name, has_group ? ".lua\" data-seeded" : ".lua\"");
     fputs(">\n<h2>Change it, and run it here</h2>\n", out);
+    site_manual_write_links(out, MANUAL_SCENARIOS);
     write_file(out, " hidden", lesson->name, ".lua", lesson->script);
+    if (has_group)
+        site_rules_write(out, lesson);
     end_section(out);
 }
 
@@ -121,7 +105,7 @@ static bool read_exercise(const char *folder, const char *file, struct site_exer
     char path[SCENARIO_PATH_SIZE + 2 * NAME_MAX];
     size_t stem = strlen(file) - strlen(OWN_LUA_ENDING);
     snprintf(path, sizeof path, "%s/%.*s.lua", folder, (int)stem, file);
-    out->checks = read_text(path);
+    *out = (struct site_exercise){.kind = SITE_EXERCISE, .checks = read_text(path)};
     snprintf(path, sizeof path, "%s/%s", folder, file);
     out->protocol = out->checks != NULL ? read_text(path) : NULL;
     if (out->protocol == NULL) {
@@ -133,6 +117,20 @@ static bool read_exercise(const char *folder, const char *file, struct site_exer
     out->title = copy_text(line, size > 0 && line[size - 1] == '.' ? size - 1 : size);
     out->name = copy_text(file, stem);
     return true;
+}
+
+/* The file that `lockstep new protocol` writes, with a script that tries it. */
+static void add_own(const char *folder, struct site_exercises *out)
+{
+    char path[SCENARIO_PATH_SIZE + 2 * NAME_MAX];
+    snprintf(path, sizeof path, "%s/template" OWN_LUA_ENDING, folder);
+    char *protocol = read_text(path);
+    if (protocol != NULL)
+        out->list[out->count++] = (struct site_exercise){.kind = SITE_OWN,
+                                                         .name = lesson_must(strdup("mine")),
+                                                         .title = lesson_must(strdup("A protocol of your own")),
+                                                         .protocol = protocol,
+                                                         .checks = lesson_must(strdup((const char *)runner_own_checks))};
 }
 
 void site_exercises_read(struct site_exercises *out)
@@ -151,6 +149,7 @@ void site_exercises_read(struct site_exercises *out)
             out->count++;
     closedir(directory);
     qsort(out->list, out->count, sizeof out->list[0], by_title);
+    add_own(folder, out);
 }
 
 void site_exercises_free(struct site_exercises *exercises)
@@ -163,22 +162,39 @@ void site_exercises_free(struct site_exercises *exercises)
     }
 }
 
-void site_exercise_write_page(FILE *out, const struct site_exercise *exercise)
+static void write_exercise(FILE *out, const struct site_exercise *exercise, const char *checks_attributes)
 {
     const char *name = exercise->name;
+    write_text(out, "<section id=\"try\" data-seeded data-scenario=\"", name, ".lua\"");
+    write_text(out, " data-simulated=\"", name, OWN_LUA_ENDING "\">\n");
+    site_manual_write_links(out, MANUAL_PROTOCOLS | MANUAL_SCENARIOS);
+    write_file(out, "", name, OWN_LUA_ENDING, exercise->protocol);
+    write_file(out, checks_attributes, name, ".lua", exercise->checks);
+    end_section(out);
+    fputs("<h2>On the command line</h2>\n<p>Download the files, and run these commands in their folder.</p>\n", out);
+    write_text(out, "<pre>lockstep run ./", name, ".lua\n");
+    write_text(out, "lockstep sim ", name, OWN_LUA_ENDING "</pre>\n");
+}
+
+void site_exercise_write_page(FILE *out, const struct site_exercise *exercise)
+{
     fputs("<nav class=\"above\"><a href=\"../index.html\">All lessons</a></nav>\n", out);
     write_text(out, "<h1>", exercise->title, "</h1>\n");
-    fputs(
-        "<p>The comment at the top of the protocol states the task. Fill in the places marked TODO, and run the "
-        "checks. The first line with NO says what is still wrong. When the checks agree, try random faults too.</p>\n",
-        out);
-    write_text(out, "<section id=\"try\" data-seeded data-scenario=\"", name, ".lua\"");
-    write_text(out, " data-protocol=\"", name, OWN_LUA_ENDING "\">\n");
-    write_file(out, "", name, OWN_LUA_ENDING, exercise->protocol);
-    write_file(out, " hidden data-folded", name, ".lua", exercise->checks);
-    end_section(out);
-    write_text(out, "<h2>On the command line</h2>\n<pre>lockstep new exercise ", name, " --lua\n");
-    write_text(out, "lockstep run ./", name, ".lua</pre>\n");
+    switch (exercise->kind) {
+    case SITE_EXERCISE:
+        fputs("<p>The comment at the top of the protocol states the task. Fill in the places marked TODO, and run the "
+              "checks. The first line with NO says what is still wrong. When the checks agree, try random faults "
+              "too.</p>\n",
+              out);
+        write_exercise(out, exercise, " hidden data-folded");
+        break;
+    case SITE_OWN:
+        fputs("<p>The first file is a small protocol that works. Change it into yours, or upload one. The second file "
+              "has your checks: a script that sets up situations, and says what must happen in them.</p>\n",
+              out);
+        write_exercise(out, exercise, "");
+        break;
+    }
 }
 
 void site_exercises_write_list(FILE *out)
@@ -187,7 +203,7 @@ void site_exercises_write_list(FILE *out)
     site_exercises_read(&exercises);
     if (exercises.count == 0)
         return;
-    fputs("<details id=\"exercises\"><summary>Exercises: write a protocol yourself</summary><ul>\n", out);
+    fputs("<details id=\"exercises\" open><summary>Exercises: write a protocol yourself</summary><ul>\n", out);
     for (const struct site_exercise *at = exercises.list; at < exercises.list + exercises.count; at++) {
         write_address(out, "<li><a href=\"exercises/", span_string(at->name), ".html\">");
         write_text(out, "", at->title, "</a>\n");

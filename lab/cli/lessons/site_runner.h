@@ -3,7 +3,8 @@
  *     laboratory.js                         the laboratory as WebAssembly (cmake/browser.cmake), if it is given
  *     runner.js, runner.css                 the editors and buttons of the pages
  *     traces/frame.html, traces/frame.js    shows a trace that a page has made
- *     exercises/NAME.html                   an exercise
+ *     exercises/NAME.html                   an exercise, or a protocol of one's own
+ *     manual/                               the pages of the manual that the editors link to (site_manual.h)
  *
  * The pages are the same with and without laboratory.js. Without it runner.js does nothing, and they say what to do. */
 #ifndef LOCKSTEP_CLI_LESSONS_SITE_RUNNER_H
@@ -27,11 +28,12 @@ void lesson_runner_write(FILE *out, const struct lesson *lesson, bool has_group)
 enum { SITE_EXERCISES_MAX = 32 };
 
 struct site_exercise {
+    enum { SITE_EXERCISE, SITE_OWN } kind;
     char *name, *title, *protocol, *checks; /* the last two are the texts of its files */
 };
 
 struct site_exercises {
-    struct site_exercise list[SITE_EXERCISES_MAX]; /* by title, which begins with their number */
+    struct site_exercise list[SITE_EXERCISES_MAX + 1]; /* by title, which begins with their number; then the other kinds */
     size_t count;
 };
 
@@ -43,6 +45,6 @@ void site_exercise_write_page(FILE *out, const struct site_exercise *exercise);
 void site_exercises_write_list(FILE *out);
 
 /* The files of web/lessons/, each with a zero at its end. */
-extern const unsigned char runner_style[], runner_script[], runner_frame[], runner_frame_script[];
+extern const unsigned char runner_style[], runner_script[], runner_frame[], runner_frame_script[], runner_own_checks[];
 
 #endif
