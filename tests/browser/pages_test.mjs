@@ -387,7 +387,7 @@ const phoneSteps = {
     await student.tab.click("#reset");
     await student.tab.$eval("figure img", (picture) => picture.decode());
     assert.ok(await student.tab.$eval("figure img", (picture) => picture.getBoundingClientRect().width > 0.8 * picture.naturalWidth));
-    await student.open("traces/raft-figure-8-1.html");
+    await student.open(pathToFileURL(`${site}/traces/raft-figure-8-1.html`).href);
     await student.tab.focus("#next");
     for (let i = 0; i < 3; i++) await student.tab.keyboard.press("Enter");
     assert.equal(await student.tab.evaluate(() => viewer.view.shown.indexOf(viewer.view.selected)), 2);

@@ -40,6 +40,8 @@ function verdictOf({ failure, status, printed, verdict, sentence, expectations }
   if (status !== undefined) {
     const failed = failedRun(printed);
     if (failed !== null) return ["disagrees", `A random run has found a mistake, with ${failed.sentence}`];
+    const wrong = /^wrong: (.*)/m.exec(printed)?.[1];
+    if (wrong !== undefined) return ["disagrees", `Disagrees: ${wrong}`];
     return ["error", `Error: ${/^lockstep sim: (.*)/m.exec(printed)?.[1] ?? "what it printed says why."}`];
   }
   if (verdict === 0) return ["agrees", `Agrees: ${expectations === 1 ? "1 expectation holds" : `all ${expectations} expectations hold`}.`];
