@@ -72,7 +72,7 @@ for (const name of lessons) {
 
 // ---- exercises ----
 
-const exercises = stemsIn(`${site}/exercises`, ".html");
+const exercises = stemsIn(`${site}/exercises`, ".html").filter((name) => existsSync(`${source}/exercises/${name}.lua`));
 for (const name of exercises) {
   for (const [folder, verdict] of [["exercises", 1], ["tests/exercises", 0]]) {
     const files = {
