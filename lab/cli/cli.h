@@ -19,6 +19,8 @@ const struct protocol *subcommand_protocol(const struct subcommand *command, int
 /* `lockstep sim --bin`, which has options of its own. */
 extern const struct subcommand cli_sim_program;
 bool sim_runs_program(int argc, char **argv);
+/* One seed, or A..B. */
+bool sim_read_seeds(const char *text, uint64_t *first, uint64_t *last);
 
 /* `lockstep grade` starts `lockstep-lab graded COMMAND…` in each sandbox, and grade_inside() then runs that command. */
 extern const struct subcommand cli_grade;

@@ -35,15 +35,19 @@ static void print_faults(void)
 
 /* ---- values ---- */
 
-/* One seed, or A..B. */
+bool sim_read_seeds(const char *text, uint64_t *first_seed, uint64_t *last_seed)
+{
+    const char *dots = strstr(text, "..");
+    char first[24];
+    snprintf(first, sizeof first, "%.*s", (int)(dots != NULL ? dots - text : 23), text);
+    return words_whole(first, 0, UINT64_MAX - 1, first_seed) &&
+           words_whole(dots != NULL ? dots + 2 : first, *first_seed, UINT64_MAX - 1, last_seed);
+}
+
 static const char *take_seeds(void *field, const struct option *option, const char *value)
 {
     struct campaign_options *campaign = field;
-    const char *dots = strstr(value, "..");
-    char first[24];
-    snprintf(first, sizeof first, "%.*s", (int)(dots != NULL ? dots - value : 23), value);
-    if (words_whole(first, 0, UINT64_MAX - 1, &campaign->seed_first) &&
-        words_whole(dots != NULL ? dots + 2 : first, campaign->seed_first, UINT64_MAX - 1, &campaign->seed_last))
+    if (sim_read_seeds(value, &campaign->seed_first, &campaign->seed_last))
         return NULL;
     return option->value[0] == 'S' ? "a number" : "two numbers in order such as 1..100";
 }

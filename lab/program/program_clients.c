@@ -1,5 +1,5 @@
-/* Clients and their history (program_run.h). Each client asks one node, and has at most one request open. A request's
- * `msg_id` is the place of its operation, from 1. */
+/* Clients and their history (program_run.h). A client has at most one request open, and keeps to one node unless its
+ * workload has a leader to seek. A request's `msg_id` is the place of its operation, from 1. */
 #include <stdlib.h>
 
 #include "base/array.h"
@@ -8,7 +8,7 @@
 #include "base/sort.h"
 #include "lab/program/program_run.h"
 
-enum { TIMEOUT_S = 5 };
+enum { TIMEOUT_S = 5, SEEK_S_MAX = 10, REFUSED_MS = 5 };
 
 /* ---- setting nodes up ---- */
 
@@ -20,7 +20,7 @@ static json_int_t setup_id(uint32_t node, unsigned stage)
 
 static void ask_for_setup(struct run *run, uint32_t node, json_t *body)
 {
-    struct process *process = &run->processes[node];
+    struct node *process = &run->nodes[node];
     process->asked_ns = run->now_ns;
     json_object_set_new(body, "msg_id", json_integer(setup_id(node, process->stage)));
     parcels_send(run, place_of_client(run, 0), node, body);
@@ -32,8 +32,9 @@ void clients_greet(struct run *run, uint32_t node)
     json_t *names = json_array();
     for (uint32_t each = 0; each < run->node_count; each++)
         json_array_append_new(names, json_string(place_name(run, each, name)));
-    run->processes[node].stage = AWAITS_INIT;
-    run->processes[node].is_greeted = false;
+    run->nodes[node].stage = AWAITS_INIT;
+    run->nodes[node].is_greeted = false;
+    run->nodes[node].greeting = run->serial + 1;
     ask_for_setup(
         run, node,
         json_pack("{s:s,s:s,s:o}", "type", "init", "node_id", place_name(run, node, name), "node_ids", names));
@@ -41,7 +42,7 @@ void clients_greet(struct run *run, uint32_t node)
 
 static void hear_of_setup(struct run *run, uint32_t node, const json_t *body)
 {
-    struct process *process = &run->processes[node];
+    struct node *process = &run->nodes[node];
     if (process->stage == IS_READY)
         return;
     const char *type = process->stage == AWAITS_INIT ? "init_ok" : "topology_ok";
@@ -60,23 +61,13 @@ static void hear_of_setup(struct run *run, uint32_t node, const json_t *body)
 
 /* ---- requests ---- */
 
-static void begin(struct run *run, uint32_t number, uint32_t node, json_t *request, bool is_final)
+void clients_add(struct run *run, uint32_t count)
 {
-    struct client *client = &run->clients[number];
-    const struct operation operation = {.client = number,
-                                        .node = node,
-                                        .process = client->process,
-                                        .request = request,
-                                        .is_final = is_final,
-                                        .began_ns = run->now_ns,
-                                        .began_turn = run->turn++};
-    client->operation = run->operation_count;
-    run->open_count++;
-    invariant(array_append(run->heap, &run->operations, &run->operation_count, &run->operation_capacity, operation),
-              "PROGRAM there is memory for the history");
-    json_t *body = json_copy(request);
-    json_object_set_new(body, "msg_id", json_integer(run->operation_count));
-    parcels_send(run, place_of_client(run, number + 1), node, body);
+    while (run->client_count < count) {
+        const struct client client = {NOBODY, run->process_count++, run->client_count % run->node_count, json_object()};
+        invariant(array_append(run->heap, &run->clients, &run->client_count, &run->client_capacity, client),
+                  "PROGRAM there is memory for a client");
+    }
 }
 
 static void end(struct run *run, struct operation *operation, enum outcome outcome)
@@ -86,57 +77,97 @@ static void end(struct run *run, struct operation *operation, enum outcome outco
     operation->ended_ns = run->now_ns;
     operation->ended_turn = run->turn++;
     client->operation = NOBODY;
-    client->process += outcome == OUTCOME_UNKNOWN ? run->options->client_count : 0;
+    client->process = outcome == OUTCOME_UNKNOWN ? run->process_count++ : client->process;
     run->open_count--;
 }
 
-static int64_t timeout_ns(const struct run *run)
+static void send_request(struct run *run, struct operation *operation, uint32_t node)
 {
-    return later(run->workload->timeout_ns != 0 ? run->workload->timeout_ns : TIMEOUT_S * NS_PER_S,
-                 10 * run->options->latency_ns);
+    int64_t timeout_ns = run->workload->timeout_ns != 0 ? run->workload->timeout_ns : TIMEOUT_S * NS_PER_S;
+    json_t *body = json_copy(operation->request);
+    operation->node = run->clients[operation->client].node = node;
+    operation->is_refused = false;
+    operation->due_ns = run->now_ns + whole_ms(later(timeout_ns, 10 * run->options->latency_ns));
+    json_object_set_new(body, "msg_id", json_integer(operation - run->operations + 1));
+    parcels_send(run, place_of_client(run, operation->client + 1), node, body);
 }
 
-/* Any that is free, and whose node is ready. */
-static uint32_t draw_client(struct run *run)
+void clients_ask(struct run *run, uint32_t number, uint32_t node, json_t *request, bool is_final, bool once)
 {
-    uint32_t count = run->options->client_count, first = (uint32_t)run_draw(run, count);
-    for (uint32_t tried = 0; tried < count; tried++) {
-        uint32_t number = (first + tried) % count;
-        const struct process *process = &run->processes[number % run->node_count];
-        if (run->clients[number].operation == NOBODY && process->pid != 0 && process->stage == IS_READY)
-            return number;
+    struct client *client = &run->clients[number];
+    if (client->operation != NOBODY)
+        end(run, &run->operations[client->operation], OUTCOME_UNKNOWN);
+    const struct operation operation = {.client = number,
+                                        .process = client->process,
+                                        .request = request,
+                                        .is_final = is_final,
+                                        .seeks = run->workload->leader != NULL && !once,
+                                        .began_ns = run->now_ns,
+                                        .began_turn = run->turn++};
+    client->operation = run->operation_count;
+    run->open_count++;
+    invariant(array_append(run->heap, &run->operations, &run->operation_count, &run->operation_capacity, operation),
+              "PROGRAM there is memory for the history");
+    send_request(run, &run->operations[client->operation], node);
+}
+
+int64_t clients_expire(struct run *run)
+{
+    int64_t next_ns = INT64_MAX;
+    for (uint32_t number = 0; number < run->client_count; number++) {
+        if (run->clients[number].operation == NOBODY)
+            continue;
+        struct operation *open = &run->operations[run->clients[number].operation];
+        if (open->due_ns <= run->now_ns && open->seeks && run->now_ns - open->began_ns < SEEK_S_MAX * NS_PER_S &&
+            (open->is_refused || open->is_final || run->workload->repeats(run)))
+            send_request(run, open, (open->node + 1) % run->node_count);
+        if (open->due_ns <= run->now_ns)
+            end(run, open, OUTCOME_UNKNOWN);
+        else
+            next_ns = earlier(next_ns, open->due_ns);
     }
+    return next_ns;
+}
+
+/* One that seeks a leader can begin at any node. */
+static bool is_free(const struct run *run, uint32_t number)
+{
+    const struct node *node = &run->nodes[run->clients[number].node];
+    return run->clients[number].operation == NOBODY &&
+           (run->workload->leader != NULL || (node->is_up && node->stage == IS_READY));
+}
+
+static uint32_t free_client(const struct run *run, uint32_t first)
+{
+    for (uint32_t tried = 0; tried < run->client_count; tried++)
+        if (is_free(run, (first + tried) % run->client_count))
+            return (first + tried) % run->client_count;
     return NOBODY;
 }
 
-int64_t clients_turn(struct run *run, bool asks)
+bool clients_one_is_free(struct run *run, void *)
+{
+    return free_client(run, 0) != NOBODY;
+}
+
+int64_t clients_draw(struct run *run)
 {
     enum { LATE_MS_MAX = 50 }; /* requests that were not made for longer are not made up for */
-    int64_t next_ns = INT64_MAX;
-    for (uint32_t number = 0; number < run->options->client_count; number++) {
-        uint32_t open = run->clients[number].operation;
-        int64_t due_ns = open != NOBODY ? run->operations[open].began_ns + timeout_ns(run) : INT64_MAX;
-        if (due_ns <= run->now_ns)
-            end(run, &run->operations[open], OUTCOME_UNKNOWN);
-        else
-            next_ns = earlier(next_ns, due_ns);
-    }
-    if (!asks || run->options->rate == 0)
-        return next_ns;
-    for (uint32_t number; run->request_ns <= run->now_ns;) {
-        if ((number = draw_client(run)) == NOBODY)
-            return next_ns;
-        begin(run, number, number % run->node_count, run->workload->ask(run, number), false);
+    if (run->options->rate == 0)
+        return INT64_MAX - 1;
+    while (run->request_ns <= run->now_ns) {
+        uint32_t number = free_client(run, (uint32_t)run_draw(run, run->client_count));
+        if (number == NOBODY)
+            return INT64_MAX;
+        uint32_t node = run->clients[number].node;
+        if (run->workload->leader != NULL && (!run->nodes[node].is_up || run_draw(run, 4) == 0))
+            node = (uint32_t)run_draw(run, run->node_count);
+        (void)deed_do(run, VERB_ASK, json_pack("[i,o,i]", node + 1, run->workload->ask(run, number), number + 1),
+                      &number);
         run->request_ns = later(run->request_ns, run->now_ns - LATE_MS_MAX * NS_PER_MS) +
                           (int64_t)run_draw(run, (uint64_t)(2 * NS_PER_S / run->options->rate) + 1);
     }
-    return earlier(next_ns, run->request_ns);
-}
-
-void clients_ask_finally(struct run *run)
-{
-    for (uint32_t node = 0; node < run->node_count; node++)
-        begin(run, node, node, run->workload->ask_finally(run), true);
+    return run->request_ns;
 }
 
 /* ---- replies ---- */
@@ -179,7 +210,14 @@ void clients_hear(struct run *run, uint32_t number, uint32_t node, json_t *body)
     struct operation *operation = &run->operations[id - 1];
     if (operation->outcome != OUTCOME_OPEN)
         return;
+    if (operation->seeks && json_has_type(body, "error") && json_integer_at(body, "code") == ERROR_UNAVAILABLE) {
+        if (node == operation->node && !operation->is_refused)
+            operation->due_ns = run->now_ns + REFUSED_MS * NS_PER_MS;
+        operation->is_refused |= node == operation->node;
+        return;
+    }
     operation->reply = json_incref(body);
+    operation->node = operation->seeks && node != NOBODY ? node : operation->node;
     if (json_has_type(body, "error")) {
         hear_error(run, operation);
         return;

@@ -66,7 +66,7 @@ static json_t *answer_linearizably(json_t *writes, const json_t *request)
 static json_t *answer_sequentially(struct run *run, json_t *writes, const char *asker, const json_t *request)
 {
     json_int_t seen = json_integer_at(run->views, asker);
-    json_int_t version = seen + (json_int_t)run_draw(run, (uint64_t)(run->version - seen + 1));
+    json_int_t version = seen + (json_int_t)random_below(&run->service_dice, (uint64_t)(run->version - seen + 1));
     size_t place = 0;
     sorted_search(place, json_array_size(writes), number_of(writes, middle, 0) <= version);
     json_t *value = value_before(writes, place), *written, *reply = execute(request, value, &written);
@@ -95,7 +95,7 @@ static json_t *answer_eventually(struct run *run, json_t *writes, const json_t *
 {
     while (json_array_size(writes) > 1 && is_known_everywhere(run, writes, 1))
         json_array_remove(writes, 0);
-    size_t replica = run_draw(run, REPLICAS), place = json_array_size(writes);
+    size_t replica = random_below(&run->service_dice, REPLICAS), place = json_array_size(writes);
     while (place > 0 && number_of(writes, place - 1, 2 + replica) > run->now_ns)
         place--;
     json_t *value = value_before(writes, place), *written, *reply = execute(request, value, &written);
@@ -104,7 +104,7 @@ static json_t *answer_eventually(struct run *run, json_t *writes, const json_t *
     json_int_t timestamp = run->now_ns + (json_int_t)replica * SKEW_MS * NS_PER_MS;
     json_t *write = json_pack("[I,O]", timestamp, written);
     for (size_t each = 0; each < REPLICAS; each++) {
-        json_int_t delay_ns = each == replica ? 0 : (json_int_t)run_draw(run, GOSSIP_MS_MAX * NS_PER_MS);
+        json_int_t delay_ns = each == replica ? 0 : (json_int_t)random_below(&run->service_dice, GOSSIP_MS_MAX * NS_PER_MS);
         json_array_append_new(write, json_integer(run->now_ns + delay_ns));
     }
     place = 0;

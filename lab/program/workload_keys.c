@@ -39,7 +39,7 @@ enum { KEY_REQUESTS = 20, VALUES = 5 };
 
 static json_t *ask_register(struct run *run, uint32_t client)
 {
-    uint32_t team_size = 2 * run->node_count, teams = (run->options->client_count + team_size - 1) / team_size;
+    uint32_t team_size = 2 * run->node_count, teams = (run->client_count + team_size - 1) / team_size;
     char team[NAME_SIZE];
     snprintf(team, sizeof team, "%u", client / team_size);
     json_int_t key = run_count_up(run, team) / KEY_REQUESTS * teams + client / team_size;

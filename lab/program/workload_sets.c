@@ -134,7 +134,7 @@ static void judge(struct run *run)
     sort_u64(latencies, known);
     uint64_t median_ns = known > 0 ? latencies[known / 2] : 0;
     if (known > 0)
-        printf("time until an element was in every read: median %.0f ms, longest %.0f ms\n",
+        fprintf(run->out, "time until an element was in every read: median %.0f ms, longest %.0f ms\n",
                (double)median_ns / NS_PER_MS, (double)latencies[known - 1] / NS_PER_MS);
     if (lost == 0)
         return;
