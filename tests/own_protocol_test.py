@@ -337,7 +337,7 @@ def exercise(name, ending, *options):
 
 def exercises():
     listed = lockstep(0, "", "new", "exercise")
-    assert [line.split()[0] for line in listed.splitlines()] == EXERCISES, listed
+    assert [line.split()[0] for line in listed.splitlines()] == [*EXERCISES, "raft"], listed
     for name in "template", "paxos.protocol":
         lockstep(2, f"there is no exercise '{name}'", "new", "exercise", name)
     for name in EXERCISES:

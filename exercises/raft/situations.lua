@@ -27,14 +27,15 @@ local function leader_after(term, milliseconds, among)
     local deadline = now() + milliseconds
     while now() < deadline do
         local message = wait({ src = among, type = "append_entries" }, (deadline - now()) .. "ms")
-        if message and message.term > term then return message.src, message.term end
+        if message and message.term > term then return message.src end
     end
 end
 
 local function elect(node)
     only(node)
     expect(leader_after(term_of(node), 5000, node),
-           "n" .. node .. " has not become the leader within 5 s, although a majority could vote for it.")
+           "n" .. node .. " has not become the leader within 5 s, although no other node stands. By now its log should be " ..
+           "as up to date as those of a majority.")
 end
 
 local function lead(node)
@@ -53,8 +54,7 @@ end
 ---- 1: elections ----
 
 if begin(1, "a leader is elected, and stays") then
-    local leader, term = leader_after(0, 3000)
-    expect(leader, "No leader has been elected within 3 s. A leader shows itself by append_entries.")
+    expect(leader_after(0, 3000), "No leader has been elected within 3 s. A leader shows itself by append_entries.")
     wait "500ms"
     local before, elections = #sent {}, #sent { type = "request_vote" }
     wait "2s"
@@ -67,8 +67,7 @@ if begin(1, "the leader is cut off, and comes back") then
     lead(1)
     resume(2)
     cut { 1 }
-    local leader, term = leader_after(term_of(1), 3000)
-    expect(leader, "The other nodes have not elected a new leader within 3 s.")
+    expect(leader_after(term_of(1), 3000), "The other nodes have not elected a new leader within 3 s.")
     wait "10ms"
     heal()
     local late = cut({ 1 }, { 2 })
@@ -143,11 +142,9 @@ if begin(2, "a leader without a majority serves nothing", 4) then
     lead(1)
     serve(1, append())
     cut { 1, 2 }
-    for _, request in ipairs { append(), get() } do
-        local reply = answer(ask_once(1, request))
-        expect(request.type == "get" or not reply or reply.type == "error",
-               "n1 has acknowledged an append while it could reach only one of the three other nodes.")
-    end
+    local reply = answer(ask_once(1, append()))
+    expect(not reply or reply.type == "error",
+           "n1 has acknowledged an append while it could reach only one of the three other nodes.")
 end
 
 if begin(2, "a deposed leader is asked for a value") then
@@ -212,6 +209,26 @@ for _, sizes in ipairs { { 3, 1 }, { 2, 3 } } do
     end
 end
 
+if begin(2, "Figure 8: an entry of an old term reaches a majority", 5) then
+    lead(1)
+    cut { 1, 2 }
+    ask_once(1, append())
+    wait "10ms"
+    lose { src = 5, type = "append_entries" }
+    elect(5)
+    ask_once(5, append "y")
+    wait "5ms"
+    heal()
+    cut { 4, 5 }
+    elect(1)
+    wait "200ms"
+    stall(1)
+    heal()
+    cut { 1 }
+    resume(5)
+    wait "1s"
+end
+
 if begin(2, "an old append_entries arrives after a newer one") then
     lead(1)
     cut { 3 }
@@ -219,8 +236,7 @@ if begin(2, "an old append_entries arrives after a newer one") then
     serve(1, append())
     heal(twice)
     serve(1, append())
-    stall(1)
-    cut { 1 }
+    lose { src = 1 }
     wait "40ms"
     heal()
     cut { 1 }
@@ -239,40 +255,29 @@ if begin(2, "an acknowledgement arrives when more entries have been added") then
     wait "150ms"
 end
 
-if begin(2, "an acknowledgement arrives when its leader leads a later term") then
-    lead(1)
-    local apart = cut { 3 }
-    local late = delay({ src = 2, type = "append_entries_reply" }, "3s")
-    for _ = 1, 3 do ask_once(1, append()) end
-    wait "20ms"
-    heal(late)
-    heal(apart)
-    local unheard = lose { src = 2, type = "append_entries" }
-    lead(2)
-    elect(1)
-    lose { type = "append_entries" }
-    for _ = 1, 3 do ask_once(1, append()) end
-    wait "3s"
-end
-
-if begin(2, "Figure 8: an entry of an old term reaches a majority", 5) then
+if begin(2, "an acknowledgement arrives when its entries have been replaced", 5) then
     lead(1)
     cut { 1, 2 }
-    ask_once(1, append())
-    wait "10ms"
-    local unheard = lose { src = 5, type = "append_entries" }
-    elect(5)
-    ask_once(5, append "y")
-    wait "5ms"
+    local late, sent_at = delay({ src = 2, type = "append_entries_reply" }, "5s"), now()
+    for _ = 1, 6 do ask_once(1, append()) end
+    wait "20ms"
+    heal(late)
+    lead(3)
+    serve(3, append "y")
     heal()
-    cut { 4, 5 }
-    elect(1)
     wait "200ms"
-    stall(1)
+    lead(1)
+    lose { src = 1, dest = { 2, 4, 5 } }
+    for _ = 1, 6 do ask_once(1, append()) end
+    wait(math.max(sent_at + 5100 - now(), 1) .. "ms")
+end
+
+if begin(2, "a follower with entries of a deposed leader hears of a commit") then
+    diverge(3, 3)
     heal()
-    cut { 1 }
-    resume(5)
-    wait "1s"
+    wait "300ms"
+    lead(1)
+    serve(1, get())
 end
 
 ---- 3: crashes ----

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "lab/cli/cli.h"
@@ -16,7 +17,7 @@
 enum { PATH_SIZE = SCENARIO_PATH_SIZE + NAME_MAX + 32, LINE_SIZE = 256 };
 
 struct arguments {
-    bool lua;
+    bool lua, python;
 };
 
 /* Exercises lie beside the scenarios, in the source and where they are installed. */
@@ -79,6 +80,57 @@ static int new_protocol(const char *name, bool lua)
     return CLI_OK;
 }
 
+/* ---- programs ---- */
+
+/* Copies the files of a list that ends with NULL, all or none, and says so. */
+static int copy_bundled(const char *const *names, const char *advice)
+{
+    char from[PATH_SIZE];
+    size_t count = 0;
+    for (; names[count] != NULL; count++)
+        if (bundled(names[count], "", from) ? !copy(from, strrchr(names[count], '/') + 1) : not_installed() != CLI_OK)
+            break;
+    for (size_t at = 0; at < count; at++)
+        if (names[count] != NULL)
+            unlink(strrchr(names[at], '/') + 1);
+        else
+            printf("%s%s", at == 0 ? "wrote " : at + 1 == count ? " and " : ", ", strrchr(names[at], '/') + 1);
+    if (names[count] != NULL)
+        return CLI_FAILED;
+    printf("; try\n  %s\n", advice);
+    return CLI_OK;
+}
+
+static int new_program(const char *language)
+{
+#define TRY(before, bin, after)                                                                                        \
+    before "lockstep sim --bin " bin " --workload g-set --nemesis partition,kill,loss --nemesis-interval 1" after
+    static const struct {
+        const char *language, *files[3], *advice;
+    } kits[] = {
+        {"python", {"kits/python/node.py", "kits/python/lockstep_kit.py"}, TRY("", "node.py", "")},
+        {"javascript", {"kits/javascript/node.mjs", "kits/javascript/lockstep_kit.mjs"}, TRY("", "node.mjs", "")},
+        {"go", {"kits/go/node.go", "kits/go/lockstep_kit.go"}, TRY("go build node.go lockstep_kit.go\n  ", "./node", "")},
+        {"java",
+         {"kits/java/Node.java", "kits/java/LockstepKit.java"},
+         TRY("javac Node.java LockstepKit.java\n  ", "java", " -- Node")},
+        {"lua", {"kits/lua/node.lua"}, TRY("", "node.lua", "")}};
+    for (size_t at = 0; at < sizeof kits / sizeof kits[0]; at++)
+        if (strcasecmp(language, kits[at].language) == 0)
+            return copy_bundled(kits[at].files, kits[at].advice);
+    subcommand_refuse(&cli_new, "there is no kit for '%.100s', but for python, javascript, go, java and lua", language);
+}
+
+static int new_project(const struct arguments *arguments)
+{
+    if (arguments->lua == arguments->python)
+        subcommand_refuse(&cli_new, "the term project needs either --python or --lua");
+    return arguments->lua ? copy_bundled((const char *[]){"raft/raft.md", "raft/raft.lua", NULL},
+                                         "lockstep sim --bin raft.lua --workload raft --stage 1")
+                          : copy_bundled((const char *[]){"raft/raft.md", "raft/raft.py", "kits/python/lockstep_kit.py", NULL},
+                                         "lockstep sim --bin raft.py --workload raft --stage 1");
+}
+
 /* ---- exercises ---- */
 
 static int is_scenario(const struct dirent *entry)
@@ -130,6 +182,7 @@ static int list_exercises(void)
     qsort(all, (size_t)count, sizeof *all, by_line);
     for (int i = 0; i < count; i++)
         printf("%-20s %s\n", all[i].name, all[i].line);
+    printf("%-20s %s\n", "raft", "The term project: a key-value store on Raft, in Python or Lua.");
     free(all);
     return CLI_OK;
 }
@@ -164,26 +217,35 @@ static int new_main(int argc, char **argv)
     bool exercise = count > 0 && strcmp(argv[1], "exercise") == 0;
     if (exercise && count == 1)
         return list_exercises();
+    if (count == 2 && strcmp(argv[1], "program") == 0)
+        return new_program(argv[2]);
     if (count != 2 || (!exercise && strcmp(argv[1], "protocol") != 0))
-        subcommand_refuse(&cli_new, "it takes `protocol NAME`, `exercise NAME`, or `exercise` for a list");
+        subcommand_refuse(&cli_new, "it takes `protocol NAME`, `program LANGUAGE`, `exercise NAME`, or `exercise` for a list");
+    if (exercise && strcmp(argv[2], "raft") == 0)
+        return new_project(&arguments);
+    if (arguments.python)
+        subcommand_refuse(&cli_new, "only the exercise raft is there in Python; see also `lockstep new program python`");
     return exercise ? new_exercise(argv[2], arguments.lua) : new_protocol(argv[2], arguments.lua);
 }
 
 static const struct option options[] = {
     {"lua", 0, OPTION_ON, NULL, OPTION_AT(struct arguments, lua),
      .help = "use Lua, which needs no compiler, and write NAME.lua, or for an exercise NAME.protocol.lua"},
+    {"python", 0, OPTION_ON, NULL, OPTION_AT(struct arguments, python), .help = "use Python, for the exercise raft"},
     {0}};
 
 const struct subcommand cli_new = {
     "new",
     NULL,
     new_main,
-    .argument = "protocol|exercise [NAME]",
+    .argument = "protocol|program|exercise [NAME]",
     .options = options,
     .about =
         "Writes files to begin with, and never overwrites one. `sim`, `explore`, `mutants` and scenarios take such a\n"
         "file in place of a protocol's name, and compile a C file with $CC or cc. See lockstep_protocol(3).\n"
         "\n"
         "  protocol NAME   writes NAME.c, a small protocol that works\n"
+        "  program NAME    writes a kit and a small node for `sim --bin`: python, javascript, go, java or lua\n"
         "  exercise        lists the exercises\n"
-        "  exercise NAME   writes NAME.c, which states a task, and NAME.lua, which fails until that is solved"};
+        "  exercise NAME   writes NAME.c, which states a task, and NAME.lua, which fails until that is solved\n"
+        "  exercise raft   writes the term project"};

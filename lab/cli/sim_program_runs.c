@@ -192,7 +192,10 @@ static int run_situations(const struct program_arguments *arguments)
     if (arguments->program.workload != PROGRAM_RAFT)
         return CLI_OK;
     snprintf(path, sizeof path, "%s/../exercises/raft/situations.lua", scenario_folder(folder) ? folder : ".");
-    return run_scenario(arguments, path, false);
+    char *plain = realpath(path, NULL);
+    int status = run_scenario(arguments, plain != NULL ? plain : path, false);
+    free(plain);
+    return status;
 }
 
 static int shrink(const struct program_arguments *arguments, const struct program_options *options,

@@ -4,6 +4,7 @@
 #include "base/compare.h"
 #include "base/hash.h"
 #include "base/panic.h"
+#include "lab/program/program_json.h"
 #include "lab/program/program_run.h"
 #include "lab/scenario/scenario_time.h"
 
@@ -245,6 +246,38 @@ static const char *mend(struct run *run, enum verb verb, const json_t *first)
     return NULL;
 }
 
+static bool is_like(json_t *request, json_t *example)
+{
+    const char *name;
+    json_t *value, *own;
+    bool is = json_object_size(request) == json_object_size(example) && json_has_type(request, json_type_name(example));
+    json_object_foreach (example, name, value)
+        is &= (own = json_object_get(request, name)) != NULL && json_typeof(own) == json_typeof(value);
+    return is;
+}
+
+/* NULL, or what a request of this workload is. */
+static const char *check_request(const struct run *run, json_t *request)
+{
+    static char text[600];
+    snprintf(text, sizeof text, "%s", run->workload->requests);
+    for (char *quote = text; (quote = strchr(quote, '\'')) != NULL;)
+        *quote = '"';
+    json_t *examples = json_loads(text, 0, NULL), *example;
+    size_t place;
+    bool is_known = false;
+    json_array_foreach (examples, place, example)
+        is_known |= is_like(request, example);
+    FILE *out = is_known ? NULL : fmemopen(text, sizeof text, "w");
+    if (out != NULL) {
+        fputs("a request like one of ", out);
+        json_write_lua(examples, out);
+        (void)fclose(out);
+    }
+    json_decref(examples);
+    return is_known ? NULL : text;
+}
+
 static const char *ask(struct run *run, const json_t *arguments, bool once, uint32_t *number)
 {
     uint32_t node = node_of(run, json_array_get(arguments, 0)), client = 0;
@@ -252,6 +285,8 @@ static const char *ask(struct run *run, const json_t *arguments, bool once, uint
     if (node == NOBODY || json_type_name(request)[0] == '\0' ||
         (named != NULL && (json_integer_value(named) < 1 || json_integer_value(named) > PROGRAM_CLIENTS_MAX)))
         return "the number of a node, a request with a `type`, and perhaps the number of a client up to 2000";
+    if (run->is_scripted && check_request(run, request) != NULL)
+        return check_request(run, request);
     while (client < run->client_count && run->clients[client].operation != NOBODY)
         client++;
     client = named != NULL ? (uint32_t)json_integer_value(named) - 1 : client;

@@ -149,6 +149,8 @@ static int reap(struct run *run, uint32_t node)
     (void)kill(process->pid, SIGKILL); /* it may have left its group */
     while (waitpid(process->pid, &status, 0) < 0 && errno == EINTR)
         ;
+    while (waitpid(-process->pid, NULL, 0) > 0) /* those of its group that it has left behind */
+        ;
     for (int reads = 0; run != NULL && reads < 16 && process->log >= 0 && read_log(run, node);)
         reads++;
     close(process->input);

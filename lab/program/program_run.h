@@ -332,6 +332,10 @@ json_t *service_answer(struct run *run, enum service_kind kind, const char *aske
 enum { ERROR_NOT_SUPPORTED = 10, ERROR_UNAVAILABLE = 11, ERROR_MALFORMED = 12, ERROR_NO_KEY = 20, ERROR_PRECONDITION = 22 };
 
 struct workload {
+    /* An example of each request, as a list in JSON with ' for ". A scenario's must have the same fields. */
+    const char *requests;
+    /* Adds the fields that the laboratory numbers. NULL, or what the request should have. May be NULL. */
+    const char *(*complete)(struct run *run, uint32_t client, json_t *request);
     /* These three return the body of a request. Only `ask` must be there. */
     json_t *(*set_up)(struct run *run);
     json_t *(*ask)(struct run *run, uint32_t client);
@@ -350,8 +354,6 @@ struct workload {
      * that is refused goes on to the next node. */
     /* Fills in options that were left open. */
     void (*choose)(struct program_options *options, struct random *dice);
-    /* Completes a request of that client, or says what is wrong with it. */
-    const char *(*complete)(struct run *run, uint32_t client, json_t *request);
     /* True: a client also goes on if it gets no reply. */
     bool (*repeats)(const struct run *run);
     /* Messages between nodes, and crashes. */

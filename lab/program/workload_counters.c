@@ -18,6 +18,12 @@ static json_t *ask(struct run *run, uint32_t)
     return json_pack("{s:s,s:i}", "type", "add", "delta", least + (int)run_draw(run, (uint64_t)(DELTA_MAX - least)));
 }
 
+static const char *complete(struct run *run, uint32_t, json_t *request)
+{
+    json_int_t delta = json_integer_at(request, "delta"), least = run->workload == &signed_counter_workload ? -DELTA_MAX : 0;
+    return delta >= least && delta <= DELTA_MAX ? NULL : least < 0 ? "a `delta` from -5 to 5" : "a `delta` from 0 to 5";
+}
+
 static const char *hear(struct run *, const struct operation *operation)
 {
     bool lacks = json_has_type(operation->request, "read") &&
@@ -58,5 +64,6 @@ static void judge(struct run *run)
     }
 }
 
-const struct workload counter_workload = {.ask = ask, .ask_finally = ask_read, .hear = hear, .judge = judge};
-const struct workload signed_counter_workload = {.ask = ask, .ask_finally = ask_read, .hear = hear, .judge = judge};
+static const char requests[] = "[{'type':'add','delta':1},{'type':'read'}]";
+const struct workload counter_workload = {requests, complete, .ask = ask, .ask_finally = ask_read, .hear = hear, .judge = judge};
+const struct workload signed_counter_workload = {requests, complete, .ask = ask, .ask_finally = ask_read, .hear = hear, .judge = judge};

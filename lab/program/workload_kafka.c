@@ -40,7 +40,7 @@ static json_t *ask(struct run *run, uint32_t client)
     char key[2 * NAME_SIZE];
     draw_key(run, kind < 4, key);
     if (kind < 4)
-        return json_pack("{s:s,s:s,s:I}", "type", "send", "key", key, "msg", run_count_up(run, "messages"));
+        return json_pack("{s:s,s:s}", "type", "send", "key", key);
     if (kind == 4)
         return json_pack("{s:s,s:[s]}", "type", "list_committed_offsets", "keys", key);
     if (kind == 5 && json_integer_at(next, key) > 0)
@@ -49,6 +49,13 @@ static json_t *ask(struct run *run, uint32_t client)
     draw_key(run, false, key);
     json_object_set_new(offsets, key, json_integer(json_integer_at(next, key)));
     return json_pack("{s:s,s:o}", "type", "poll", "offsets", offsets);
+}
+
+static const char *complete(struct run *run, uint32_t, json_t *request)
+{
+    if (json_has_type(request, "send"))
+        json_object_set_new(request, "msg", json_integer(run_count_up(run, "messages")));
+    return NULL;
 }
 
 /* ---- replies ---- */
@@ -218,9 +225,10 @@ static void judge(struct run *run)
         FOR_OPERATIONS (each, run)
             if (each->outcome == OUTCOME_OK && json_has_type(each->request, "poll"))
                 walk_poll(&logs, each, walk == 1);
-    if (logs.polled == 0 && acknowledged >= ENOUGH)
+    if (logs.polled == 0 && acknowledged >= ENOUGH && !run->is_directed)
         run_fail(run, NOBODY, "No poll has returned any of the %zu messages that were acknowledged.", acknowledged);
     json_decref(logs.entries);
 }
 
-const struct workload kafka_workload = {.ask = ask, .hear = hear, .judge = judge};
+const struct workload kafka_workload = {"[{'type':'send','key':'a'},{'type':'poll','offsets':{'a':0}},"
+"{'type':'commit_offsets','offsets':{'a':0}},{'type':'list_committed_offsets','keys':['a']}]", complete, .ask = ask, .hear = hear, .judge = judge};

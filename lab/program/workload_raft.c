@@ -50,9 +50,6 @@ static const char *complete(struct run *run, uint32_t client, json_t *request)
 {
     char name[NAME_SIZE];
     json_t *memory = run->clients[client].memory;
-    if (!json_is_string(json_object_get(request, "key")) || json_object_size(request) != 2 ||
-        !(json_has_type(request, "get") || json_has_type(request, "append")))
-        return "a request with the `type` \"get\" or \"append\", a `key` that is a string, and nothing else";
     json_object_set_new(memory, "number", json_integer(json_integer_at(memory, "number") + 1));
     json_object_set_new(request, "client", json_string(place_name(run, place_of_client(run, client + 1), name)));
     json_object_set(request, "number", json_object_get(memory, "number"));
@@ -207,7 +204,8 @@ static void finish(struct run *run)
     json_decref(keys);
 }
 
-const struct workload raft_workload = {.ask = ask,
+const struct workload raft_workload = {.requests = "[{'type':'get','key':'x'},{'type':'append','key':'x'}]",
+                                       .ask = ask,
                                        .hear = hear,
                                        .describe = describe,
                                        .timeout_ns = 500 * NS_PER_MS,

@@ -8,7 +8,7 @@
 #include "base/panic.h"
 #include "lab/program/workload_raft.h"
 
-enum { CALM_S = 10 };
+enum { CALM_S = 10, MESSAGES_A_SECOND_MAX = 10000, REPETITIONS_A_SECOND_MAX = 400, STUCK_MS = 100 };
 
 enum kind { REQUEST_VOTE, VOTE_REPLY, APPEND, APPEND_REPLY, SNAPSHOT, KINDS };
 
@@ -29,6 +29,12 @@ struct member {
     json_int_t vote_term;
     uint32_t vote, vote_life, sent_life;
     json_int_t offered_term, offered; /* the end of what that term's leader has brought it */
+    struct traffic {
+        int64_t second; /* in which it has sent so many, and had so many new requests: */
+        uint32_t count, repetitions, requests_before;
+        json_int_t after, entry_count; /* of the last message, and of all since: */
+        int64_t since_ns;
+    } traffic[PROGRAM_NODES_MAX];
     enum { FOLLOWER, CANDIDATE, LEADER } role;
     /* Of a candidate or a leader, in `term`. */
     json_int_t term, last_index, last_term, announced;
@@ -289,9 +295,34 @@ static void check_term(struct run *run, uint32_t node, json_int_t term)
     member->sent_life = run->nodes[node].starts;
 }
 
+/* Otherwise a run in which two nodes keep answering each other would take minutes. */
+static void check_traffic(struct run *run, uint32_t from, uint32_t to, const json_t *body)
+{
+    struct traffic *link = &watch_of(run)->members[from].traffic[to];
+    json_int_t after = json_integer_at(body, "prev_log_index");
+    json_int_t count = (json_int_t)json_array_size(json_object_get(body, "entries"));
+    if (link->second != run->now_ns / NS_PER_S) {
+        link->second = run->now_ns / NS_PER_S;
+        link->count = link->repetitions = 0;
+        link->requests_before = run->operation_count;
+    }
+    if (count == 0 || link->after != after || link->entry_count != count)
+        link->since_ns = run->now_ns;
+    link->after = after;
+    link->entry_count = count;
+    link->repetitions += run->now_ns - link->since_ns > STUCK_MS * NS_PER_MS;
+    if (++link->count > MESSAGES_A_SECOND_MAX ||
+        link->repetitions > REPETITIONS_A_SECOND_MAX + 2 * (run->operation_count - link->requests_before))
+        run_fail(run, from,
+                 "n%u floods n%u: the limit is %d messages a second, or %d with the same entries. Do they keep answering "
+                 "each other without getting further?\n  the last: %s",
+                 from + 1, to + 1, MESSAGES_A_SECOND_MAX, REPETITIONS_A_SECOND_MAX, json_text(body));
+}
+
 void raft_sent(struct run *run, uint32_t from, uint32_t to, json_t *body)
 {
     enum kind kind = kind_of(body);
+    check_traffic(run, from, to, body);
     if (kind == KINDS || !has_form(run, from, kind, body))
         return;
     json_int_t term = json_integer_at(body, "term");

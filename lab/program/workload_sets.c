@@ -56,8 +56,14 @@ static json_t *ask(struct run *run, uint32_t)
 {
     if (run_draw(run, 2) == 0)
         return ask_read(run);
-    return json_pack("{s:s,s:I}", "type", broadcasts(run) ? "broadcast" : "add",
-                     broadcasts(run) ? "message" : "element", run_count_up(run, "elements"));
+    return json_pack("{s:s}", "type", broadcasts(run) ? "broadcast" : "add");
+}
+
+static const char *complete(struct run *run, uint32_t, json_t *request)
+{
+    if (!json_has_type(request, "read"))
+        json_object_set_new(request, broadcasts(run) ? "message" : "element", json_integer(run_count_up(run, "elements")));
+    return NULL;
 }
 
 /* NULL unless it is a read that has succeeded. */
@@ -144,6 +150,6 @@ static void judge(struct run *run)
     run->blamed_ns += 3 * run->options->latency_ns + 50 * NS_PER_MS; /* so that a diagram shows where it went */
 }
 
-const struct workload broadcast_workload = {
-    .set_up = tell_topology, .ask = ask, .ask_finally = ask_read, .hear = hear, .judge = judge};
-const struct workload set_workload = {.ask = ask, .ask_finally = ask_read, .hear = hear, .judge = judge};
+const struct workload broadcast_workload = {"[{'type':'broadcast'},{'type':'read'}]", complete, .set_up = tell_topology,
+                                            .ask = ask, .ask_finally = ask_read, .hear = hear, .judge = judge};
+const struct workload set_workload = {"[{'type':'add'},{'type':'read'}]", complete, .ask = ask, .ask_finally = ask_read, .hear = hear, .judge = judge};

@@ -15,7 +15,7 @@ static const char *hear_echo(struct run *, const struct operation *operation)
     return is_same ? NULL : "the `echo` of its request";
 }
 
-const struct workload echo_workload = {.ask = ask_echo, .hear = hear_echo};
+const struct workload echo_workload = {"[{'type':'echo','echo':'text'}]", .ask = ask_echo, .hear = hear_echo};
 
 static json_t *ask_id(struct run *, uint32_t)
 {
@@ -39,4 +39,4 @@ static const char *hear_id(struct run *run, const struct operation *operation)
     return NULL;
 }
 
-const struct workload ids_workload = {.ask = ask_id, .hear = hear_id};
+const struct workload ids_workload = {"[{'type':'generate'}]", .ask = ask_id, .hear = hear_id};
