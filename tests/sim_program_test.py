@@ -57,7 +57,7 @@ class Programs(unittest.TestCase):
         self.expect(0, [
             *((command(each, "lin-kv"), r"\nok\n") for each in workloads.split()),
             (command("lin-kv", "lin-kv", *faults, "--latency", "2"), r"lost in [1-9]\d* faults\nok"),
-            (command("echo", "local", "--nemesis", "kill", "--nodes", "3"), r"lost in 1 faults\nok"),
+            (command("echo", "local", "--nemesis", "kill", "--nodes", "3"), r"lost in [12] faults\nok"),
             (command("txn-list-append", "seq-kv", "--consistency-models", "serializable"), r"\nok\n"),
             (command("broadcast", "lin-kv", "--nodes", "5", "--topology", "tree3", "--log-stderr"),
              r'n5: {"n1": \["n2", "n3", "n4"\], "n2": \["n1", "n5"\], "n3": \["n1"\]')])

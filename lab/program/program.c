@@ -170,6 +170,7 @@ struct run *run_begin(const struct program_options *options, const char *title, 
     for (int kind = 0; kind < SERVICE_KINDS; kind++)
         run->stores[kind] = json_object();
     write_heading(run, title);
+    run->logs = options->is_virtual ? stdout : run->out;
     for (uint32_t node = 0; node < run->node_count && goes_on(run); node++)
         node_start(run, node);
     (void)run_until(run, INT64_MAX, all_are_ready, NULL);
@@ -177,6 +178,7 @@ struct run *run_begin(const struct program_options *options, const char *title, 
         run_fail(run, NOBODY,
                  "This workload needs a program with a kit, for its timers and its stable storage. "
                  "`lockstep new exercise raft --python` writes one.");
+    run->logs = goes_on(run) ? stdout : run->logs;
     show_report(run);
     return run;
 }

@@ -112,7 +112,7 @@ static void post(struct run *run, uint32_t from, uint32_t to, json_t *message, s
         ++*(is_among_nodes ? &run->among_nodes : &run->with_services);
     }
     if (run->options->shows_sent)
-        printf("sent: %.*s\n", (int)line.size, line.data);
+        fprintf(run->logs, "sent: %.*s\n", (int)line.size, line.data);
     if (run->messages != NULL)
         json_array_append_new(run->messages, json_pack("[i,i,O]", from, to, body));
     struct fate fate = faults_decide(run, &parcel, chance);

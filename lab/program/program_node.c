@@ -115,10 +115,10 @@ void node_log(struct run *run, uint32_t place, struct span text)
     struct node *node = &run->nodes[place];
     for (size_t at = 0; run->options->shows_logs && at < text.size; at++) {
         if (!node->is_in_line && run->options->is_virtual)
-            printf("%.3f s ", (double)run->now_ns / NS_PER_S);
+            fprintf(run->logs, "%.3f s ", (double)run->now_ns / NS_PER_S);
         if (!node->is_in_line)
-            printf("n%u: ", place + 1);
-        putchar(text.data[at]);
+            fprintf(run->logs, "n%u: ", place + 1);
+        fputc(text.data[at], run->logs);
         node->is_in_line = text.data[at] != '\n';
     }
     if (buffer_append(&node->last_log, text.data, text.size))

@@ -121,6 +121,7 @@ struct run {
     struct random dice, service_dice;
     int64_t origin_ns, now_ns;
     bool is_over;
+    FILE *logs; /* in real time the report, until the nodes are ready and the program is known to have no kit */
     uint32_t node_count;
     struct node nodes[PROGRAM_NODES_MAX];
     const struct parcel *handed; /* what a node is handling, in virtual time */

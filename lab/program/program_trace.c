@@ -163,7 +163,7 @@ void trace_sent(struct run *run, struct parcel *parcel, bool is_lost)
 void trace_received(struct run *run, const struct parcel *parcel)
 {
     if (run->options->shows_received)
-        printf("received: %s\n", parcel->line);
+        fprintf(run->logs, "received: %s\n", parcel->line);
     if (trace_of(run) == NULL || place_is_client(run, parcel->to))
         return;
     if (place_is_client(run, parcel->from))
