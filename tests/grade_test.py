@@ -153,6 +153,19 @@ def a_class():
           "0012345", "--check", "scenario")
 
 
+def term_project():
+    write("checks.txt", "file raft.py raft.lua\ncheck stage 2 sim --bin FILE --workload raft --stage 1 --seeds 7..8\n"
+          "check mine 1 sim --bin=FILE --scenario=mine.lua\n")
+    write("mine.lua", 'group { workload = "raft", nodes = 3, stage = 1 }\nwait { src = 1 }\n')
+    write("class/ann.py", read(f"{SOURCE}/tests/exercises/raft/raft.py"), encoding="utf-8-sig", newline="\r\n")
+    write("class/bob/raft.lua", read(f"{SOURCE}/tests/exercises/raft/raft.lua"))
+    write("class/cy/final.py", read(f"{SOURCE}/exercises/raft/raft.py"))
+    write("class/cy/lockstep_kit.py", "print('ok')")
+    grade(0, "ann: 3 of 3.*bob: 3 of 3.*cy: 0 of 3.*final.py is taken as raft.py", "class", "--checks", "checks.txt")
+    assert marks()["cy"]["stage: why"].startswith("wrong: ")
+    grade(1, "cy: stage-5: failed: wrong: ", "class", "--exercise", "raft", "--only", "cy")
+
+
 def slips():
     write("class/ann.lua", read(f"{SOURCE}/tests/exercises/{LUA}"))
     start = f"file {LUA}\n"
@@ -252,7 +265,7 @@ def main():
     if not shutil.which("bwrap") or subprocess.run(trial, check=False).returncode != 0:
         print("skipped: bubblewrap is missing, or may make no namespaces")
         sys.exit(77)
-    for part in a_class, slips, walls, limits:
+    for part in a_class, term_project, slips, walls, limits:
         if sys.argv[1:] in ([], ["--part", part.__name__]):
             with tempfile.TemporaryDirectory() as folder:
                 os.chdir(folder)

@@ -17,6 +17,8 @@
 #include "lab/own/own.h"
 #include "tools/words.h"
 
+enum { RAFT_STAGES = 5 };
+
 struct reader {
     struct grade_checks *checks;
     const char *path, *folder; /* the folder ends with a slash, or is empty; NULL: there are only our own files */
@@ -50,13 +52,14 @@ static bool is_file(const char *path)
     return stat(path, &status) == 0 && S_ISREG(status.st_mode);
 }
 
-/* The file of that name beside the list, or else among the exercises. NULL: there is none. */
+/* The file of that name beside the list, or else among the exercises and kits. NULL: there is none. */
 static const char *find(const struct reader *reader, const char *name)
 {
+    static const char *const ours[] = {".", "kits/python", "kits/javascript"};
     char scenarios[SCENARIO_PATH_SIZE];
     const char *path = reader->folder != nullptr ? grade_text("%s%s", name[0] == '/' ? "" : reader->folder, name) : "";
-    if (!is_file(path) && scenario_folder(scenarios))
-        path = grade_text("%s/../exercises/%s", scenarios, name);
+    for (size_t i = 0; i < sizeof ours / sizeof ours[0] && !is_file(path) && scenario_folder(scenarios); i++)
+        path = grade_text("%s/../exercises/%s/%s", scenarios, ours[i], name);
     return is_file(path) ? path : nullptr;
 }
 
@@ -99,18 +102,29 @@ static grade_words split(const struct reader *reader, char *line)
     return words;
 }
 
-/* `sim` looks for an exercise's scenario beside the solution, and must not find the student's copy. */
-static void take_name(struct reader *reader, const char *name)
+/* What a file of that name needs beside it, or NULL: a program its kit, and a solution its exercise's scenario, which
+ * must not be the student's copy. */
+static const char *companion_of(const char *name)
 {
-    if (name[0] == '\0' || strchr(name, '/') != nullptr)
-        refuse(reader, "`file` takes names without a folder, and '%s' is none", name);
-    *grade_push(&reader->checks->names) = name;
     const char *ending = words_end_with(name, ".c") ? ".c" : OWN_LUA_ENDING;
-    if (!words_end_with(name, ending))
-        return;
-    const char *scenario = grade_text("%.*s.lua", (int)(strlen(name) - strlen(ending)), name);
-    if (find(reader, scenario) != nullptr && !is_among(&reader->checks->names, scenario))
-        give(reader, scenario);
+    return words_end_with(name, ending)   ? grade_text("%.*s.lua", (int)(strlen(name) - strlen(ending)), name)
+           : words_end_with(name, ".py")  ? "lockstep_kit.py"
+           : words_end_with(name, ".mjs") ? "lockstep_kit.mjs"
+                                          : nullptr;
+}
+
+static void take_names(struct reader *reader, const grade_words *words)
+{
+    for (uint32_t i = 1; i < words->count; i++) {
+        if (words->at[i][0] == '\0' || strchr(words->at[i], '/') != nullptr)
+            refuse(reader, "`file` takes names without a folder, and '%s' is none", words->at[i]);
+        *grade_push(&reader->checks->names) = words->at[i];
+    }
+    for (uint32_t i = 1; i < words->count; i++) {
+        const char *companion = companion_of(words->at[i]);
+        if (companion != nullptr && find(reader, companion) != nullptr && !is_among(&reader->checks->names, companion))
+            give(reader, companion);
+    }
 }
 
 /* A word without a dot, such as a workload's name, never means a file. */
@@ -170,8 +184,10 @@ static void take_line(struct reader *reader, char *line)
                grade_escaped(span_string(words.at[0])));
     else if (names == (reader->checks->names.count > 0))
         refuse(reader, "one line `file` comes first, with all the names that a submission may have");
-    for (uint32_t i = 1; i < words.count && (names || gives); i++)
-        (names ? take_name : give)(reader, words.at[i]);
+    else if (names)
+        take_names(reader, &words);
+    for (uint32_t i = 1; i < words.count && gives; i++)
+        give(reader, words.at[i]);
 }
 
 void grade_checks_read(struct grade_checks *checks, const char *path)
@@ -199,6 +215,12 @@ void grade_checks_read(struct grade_checks *checks, const char *path)
 void grade_checks_of_exercise(struct grade_checks *checks, const char *name)
 {
     struct reader reader = {.checks = checks, .path = "--exercise"};
+    if (strcmp(name, "raft") == 0) {
+        take_line(&reader, grade_text("file raft.py raft.lua"));
+        for (int stage = 1; stage <= RAFT_STAGES; stage++)
+            take_line(&reader, grade_text("check stage-%d 1 sim --bin FILE --workload raft --stage %d", stage, stage));
+        return;
+    }
     if (strpbrk(name, "/.'\" \t") != nullptr || find(&reader, grade_text("%s.lua", name)) == nullptr)
         refuse(&reader, "there is no exercise '%.100s'; `lockstep new exercise` lists them", name);
     take_line(&reader, grade_text("file %s.c %s" OWN_LUA_ENDING, name, name));

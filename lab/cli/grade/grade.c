@@ -236,7 +236,8 @@ static void note_option(void *into, const struct option *option, const char *val
 static const struct option options[] = {
     {"checks", 0, OPTION_TEXT, "FILE", AT(checks_path), 1, .help = "the list of checks"},
     {"exercise", 0, OPTION_TEXT, "NAME", AT(exercise), 1,
-     .help = "in place of a list: one point for the scenario of that exercise, and one for random runs"},
+     .help = "in place of a list: one point for the scenario of that exercise and one for random runs, or with `raft` "
+             "one for each stage"},
     {"csv", 0, OPTION_TEXT, "FILE", AT(marks_path), 1,
      .help = "where to write the marks (default: marks.csv, but nowhere with --only or --check)"},
     {"jobs", 0, OPTION_NUMBER, "N", AT(grading.jobs), 1, GRADE_JOBS_MAX,

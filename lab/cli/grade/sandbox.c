@@ -76,7 +76,8 @@ static void add_files(grade_words *command, const struct grade_walls *walls, con
     ADD(command, "--dir", "/lockstep", "--ro-bind",
         grade_text("%s", realpath("/proc/self/exe", path) != nullptr ? path : "/proc/self/exe"), LABORATORY);
     if (scenario_folder(scenarios))
-        ADD(command, "--ro-bind", grade_text("%s", scenarios), "/lockstep/scenarios");
+        ADD(command, "--ro-bind", grade_text("%s", scenarios), "/lockstep/scenarios", "--ro-bind-try",
+            grade_text("%s/../exercises", scenarios), "/lockstep/exercises");
     ADD(command, "--ro-bind", workplace, "/submission", "--chdir", "/submission", "--remount-ro", "/dev",
         "--remount-ro", "/");
 }
