@@ -5,7 +5,7 @@ set(own_header ${PROJECT_SOURCE_DIR}/include/lockstep_protocol.h)
 target_link_libraries(lockstep_lab PUBLIC ${CMAKE_DL_LIBS})
 
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${own_header})
-file(STRINGS ${own_header} own_functions REGEX "^[a-z]+ lockstep_[a-z_]+\\(")
+file(STRINGS ${own_header} own_functions REGEX "^[a-z][a-z ]* [*]?lockstep_[a-z_]+\\(")
 string(REGEX MATCHALL "lockstep_[a-z_]+" own_functions "${own_functions}")
 file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/own_exports.txt
   CONTENT "{ ${own_functions};lockstep_assert_failed;__wrap___ubsan_handle_out_of_bounds; };\n")

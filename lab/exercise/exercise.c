@@ -96,7 +96,8 @@ static bool has_request(const struct own *own, const char *entry)
 {
     for (const struct service_command *command = own->service.commands; command->name != nullptr; command++)
         if (has_name(entry, command->name))
-            return (command->arguments > 0) == (strchr(entry, ' ') != nullptr);
+            return strcmp(own->commands.forms[command - own->service.commands],
+                          strchr(entry, ' ') != nullptr ? (const char[]){OWN_FORM_NUMBER, 0} : "") == 0;
     return false;
 }
 

@@ -42,7 +42,7 @@ static const char *wrong(const struct explore_config *config)
     if (config->request_at > config->nodes)
         return "requests cannot go to a node that does not exist";
     if (timers_of(config->protocol) > EXPLORE_TIMERS_MAX)
-        return "the explorer takes at most 4 kinds of timers";
+        return "the explorer takes at most 12 kinds of timers";
     return NULL;
 }
 

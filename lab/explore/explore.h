@@ -56,7 +56,7 @@
 
 enum {
     EXPLORE_NODES_MAX = 5,
-    EXPLORE_TIMERS_MAX = 4, /* kinds that have a budget */
+    EXPLORE_TIMERS_MAX = 12, /* kinds that have a budget */
     EXPLORE_REQUESTS_MAX = 8,
     EXPLORE_FACTS_MAX = 128, /* that a member states */
     EXPLORE_GHOST_MAX = 64,  /* facts that are remembered of the past */

@@ -240,12 +240,12 @@ struct passed {
     uint32_t ghost;
 };
 
-/* What is left of the budgets, as what was used: eight bytes, hashed as one word. */
+/* What is left of the budgets, as what was used: sixteen bytes, hashed as two words. */
 struct used {
     uint8_t crashes, losses, duplicates, requests;
     uint8_t timers[EXPLORE_TIMERS_MAX];
 };
-_Static_assert(sizeof(struct used) == 8, "used is one word");
+_Static_assert(sizeof(struct used) == 16, "used is two words");
 
 /* A global state. It is kept up to the last message under way; those are in rising order of their numbers. */
 struct state {
@@ -321,7 +321,7 @@ struct explorer {
     /* Of state.done under each renaming; of 0 they are zeros. */
     struct fingerprint done_hashes[1 << EXPLORE_NODES_MAX][EXPLORE_PERMUTATIONS_MAX];
     struct fingerprint behind_factors[EXPLORE_FLYING_MAX]; /* of a message's, by how many are in front of it */
-    uint64_t used_word;                                    /* the budgets that were hashed last, */
+    uint64_t used_words[2];                                /* the budgets that were hashed last, */
     struct fingerprint used_hash;                          /* and what that gave */
     struct state asked;                         /* the last of which it was asked whether its members are apart, */
     bool asked_apart;                           /* and the answer */

@@ -2,11 +2,11 @@
 #include "base/hash.h"
 #include "lab/explore/explore_internal.h"
 
-static void hash_used(struct explorer *x, uint64_t word)
+static void hash_used(struct explorer *x, const struct used *used)
 {
-    x->used_word = word;
-    x->used_hash = (struct fingerprint){hash_mix(UINT64_C(0x452821e638d01377), word),
-                                        hash_mix(UINT64_C(0xbe5466cf34e90c6c), word)};
+    const uint64_t *words = memcpy(x->used_words, used, sizeof *used);
+    x->used_hash = (struct fingerprint){hash_mix(UINT64_C(0x452821e638d01377) + words[1], words[0]),
+                                        hash_mix(UINT64_C(0xbe5466cf34e90c6c) + words[1], words[0])};
 }
 
 /* Only in a channel that keeps the order does it matter where a message is. Factors are odd, and so invertible. */
@@ -34,7 +34,7 @@ static void hash_done(struct explorer *x)
 
 void explore_orbits_begin(struct explorer *x)
 {
-    hash_used(x, 0);
+    hash_used(x, &(struct used){0});
     hash_behind(x);
     hash_done(x);
 }
@@ -51,10 +51,8 @@ static void joint_of(struct explorer *x, const struct state *state, struct joint
 {
     const struct fingerprint *zeros = x->done_hashes[0];
     const uint64_t *ghosts = (const uint64_t *)(const void *)x->ghost_hashes.bytes;
-    uint64_t used;
-    memcpy(&used, &state->used, sizeof used);
-    if (used != x->used_word)
-        hash_used(x, used);
+    if (memcmp(&state->used, x->used_words, sizeof state->used) != 0)
+        hash_used(x, &state->used);
     joint->used = x->used_hash;
     joint->parts[0] = x->done_hashes[state->done];
     joint->parts[1] = x->config.property != NULL ? hashes_at(x, ghosts[state->ghost]) : zeros;

@@ -5,6 +5,7 @@
 
 #include "contract/text.h"
 #include "lab/explore/explore_rounds.h"
+#include "trace/picture.h"
 
 enum { LINE_SIZE = 600 };
 
@@ -171,15 +172,26 @@ static void print_timeout(const struct printing *printing, const struct event_ti
     fprintf(printing->out, "     its timer %s runs out\n", protocol_timer_at(protocol, (uint32_t)place)->name);
 }
 
-static void print_event(const struct printing *printing, const struct event *event)
+/* With the words of a bulk that message_print() leaves out. */
+static void print_received(const struct printing *printing, const struct event_message *message)
 {
     char line[LINE_SIZE] = "";
     const struct protocol *protocol = printing->x->config.protocol;
+    const struct message_type *type = protocol_message(protocol, message->slot, message->type);
+    struct text text = {line, message_print(type, message->body, line, sizeof line), sizeof line};
+    if (type->field_count > 0 && type->fields[type->field_count - 1].name[0] == '$') {
+        struct span bulk;
+        memcpy(&bulk, (const uint8_t *)message->body + type->fields[type->field_count - 1].offset, sizeof bulk);
+        exhibit_picture_of(span_string(protocol->name))->bulk(type, bulk, &text);
+    }
+    fprintf(printing->out, "     receives %s\n", line);
+}
+
+static void print_event(const struct printing *printing, const struct event *event)
+{
     switch (event->kind) {
     case EVENT_MESSAGE:
-        message_print(protocol_message(protocol, event->message.slot, event->message.type), event->message.body, line,
-                      sizeof line);
-        fprintf(printing->out, "     receives %s\n", line);
+        print_received(printing, &event->message);
         break;
     case EVENT_TIMEOUT:
         print_timeout(printing, &event->timeout);

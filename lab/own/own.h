@@ -4,7 +4,13 @@
  *   own.c          loads a file once, and knows what is loaded
  *   own_declare.c  makes the tables of a protocol from the file's names
  *   own_member.c   turns events into calls of the file's handlers
- *   own_calls.c    the functions of the header, which the program exports
+ *   own_calls.c    the functions of the header, which the program exports, but for those of the next four files
+ *   own_message.c  messages
+ *   own_request.c  clients' requests
+ *   own_decide.c   decisions
+ *   own_stable.c   stable storage
+ *   own_node.c     the memory of a node, which may be large
+ *   own_value.c    strings, lists and tables as bytes and as words
  *   own_exhibit.c  checks across nodes, and what is explored by default
  *   c/             compiles and runs C files; only this needs a compiler, dlopen() and signals
  *   lua/           runs Lua files

@@ -8,7 +8,7 @@
 #include "base/time.h"
 #include "lab/own/own_internal.h"
 
-enum { TIMER_MS_MAX = 3600000, BURST_MS = 100, BURST_MAX = 10000 };
+enum { TIMER_MS_MAX = 3600000, BURST_MS = 100, BURST_MAX = 10000, BURST_MIB = 24 };
 
 static struct own_call *call;
 
@@ -58,7 +58,7 @@ static _Noreturn void leave(const char *tag, const char *deed)
     abort();
 }
 
-__attribute__((format(printf, 1, 2))) static _Noreturn void misuse(const char *format, ...)
+void own_misuse(const char *format, ...)
 {
     char deed[OWN_SENTENCE_SIZE];
     va_list arguments;
@@ -68,14 +68,43 @@ __attribute__((format(printf, 1, 2))) static _Noreturn void misuse(const char *f
     leave("MISUSE", deed);
 }
 
-/* The member whose handler runs, which has room for one more effect. */
-static struct own_member *acting(const char *function)
+struct own_member *own_acting(const char *function)
 {
     if (call->member == NULL)
-        misuse("called %s(), which is only for handlers", function);
+        own_misuse("called %s(), which is only for handlers", function);
     if (call->out->count - call->effects_before >= OWN_CALLS_MAX)
-        misuse("has sent, stored, noted or set %d things, which is the limit of one step", OWN_CALLS_MAX);
+        own_misuse("has sent, stored, noted or set %d things, which is the limit of one step", OWN_CALLS_MAX);
     return call->member;
+}
+
+/* Stops messages that multiply long before they fill the simulator's memory. */
+void own_count_burst(struct own_member *self, uint32_t messages, size_t bytes)
+{
+    if (call->now_ns - self->burst_ns >= BURST_MS * NS_PER_MS || self->node->explored) {
+        self->burst_ns = call->now_ns;
+        self->burst = 0;
+        self->burst_bytes = 0;
+    }
+    self->burst += messages;
+    self->burst_bytes += bytes;
+    if (self->burst > BURST_MAX)
+        own_misuse("has sent more than %d messages within %d ms; does every message cause new ones?", BURST_MAX,
+                   BURST_MS);
+    if (self->burst_bytes > (size_t)BURST_MIB << 20)
+        own_misuse("has sent and stored more than %d MiB within %d ms, which is the limit", BURST_MIB, BURST_MS);
+}
+
+struct span own_format(struct own_member *self, const char *format, va_list arguments)
+{
+    va_list again;
+    va_copy(again, arguments);
+    int length = vsnprintf(nullptr, 0, format, again);
+    va_end(again);
+    if (length < 0 || length > LOCKSTEP_MESSAGE_MAX)
+        own_misuse("made a text of more than %d bytes (LOCKSTEP_MESSAGE_MAX)", LOCKSTEP_MESSAGE_MAX);
+    char *text = own_lend(self->node, (size_t)length + 1);
+    vsnprintf(text, (size_t)length + 1, format, arguments);
+    return span_of(text, (size_t)length);
 }
 
 void own_violate(const char *format, const char *sentence)
@@ -107,7 +136,7 @@ void lockstep_require(bool condition, const char *format, ...)
 int lockstep_self(void)
 {
     if (call->node == 0)
-        misuse("called lockstep_self(), but a check belongs to no node");
+        own_misuse("called lockstep_self(), but a check belongs to no node");
     return (int)call->node;
 }
 
@@ -118,81 +147,34 @@ int lockstep_nodes(void)
 
 int lockstep_random(int count)
 {
-    struct own_member *self = acting("lockstep_random");
+    struct own_member *self = own_acting("lockstep_random");
     if (count < 1)
-        misuse("called lockstep_random(%d), which needs at least 1", count);
-    bool explored = self->spec->service == NULL; /* there, equal states must behave alike */
-    return explored ? 0 : (int)random_below(&self->random, (uint64_t)count);
+        own_misuse("called lockstep_random(%d), which needs at least 1", count);
+    return self->node->explored ? 0 : (int)random_below(&self->random, (uint64_t)count); /* equal states act alike */
 }
 
 bool lockstep_broken(int rule)
 {
-    const struct own_member *self = acting("lockstep_broken");
+    const struct own_member *self = own_acting("lockstep_broken");
     if (rule < 0 || rule >= OWN_COUNT(rules) || self->own->rule_bits[rule] == 0)
-        misuse("asked about rule %d, which has no name in .rules", rule);
+        own_misuse("asked about rule %d, which has no name in .rules", rule);
     return (self->spec->ablations & self->own->rule_bits[rule]) != 0;
 }
 
-/* ---- messages and timers ---- */
+/* ---- time ---- */
 
-/* Stops messages that multiply long before they fill the simulator's memory. */
-static void count_burst(struct own_member *self, uint32_t count)
+int lockstep_now(void)
 {
-    if (call->now_ns - self->burst_ns >= BURST_MS * NS_PER_MS) {
-        self->burst_ns = call->now_ns;
-        self->burst = 0;
-    }
-    self->burst += count;
-    if (self->burst > BURST_MAX)
-        misuse("has sent more than %d messages within %d ms; does every message cause new ones?", BURST_MAX, BURST_MS);
-}
-
-static void take_fields(const struct own *own, uint16_t type, const int *given, int64_t *body)
-{
-    const struct own_message *message = &own->messages[type];
-    uint64_t carried = 0;
-    for (uint32_t i = 0; i < own->message_types[type].field_count; i++) {
-        body[i] = given[message->places[i]];
-        carried |= UINT64_C(1) << message->places[i];
-    }
-    for (int place = 0; place < own->field_count; place++)
-        if (given[place] != 0 && (carried >> place & 1) == 0)
-            misuse("sent %s with %s=%d, but .messages does not list that field for it", message->name,
-                   own->field_names[place], given[place]);
-}
-
-void lockstep_send_message(int to, const struct message *message)
-{
-    struct own_member *self = acting("lockstep_send");
-    const struct own *own = self->own;
-    const int *numbers = (const void *)message; /* the type, and then the fields */
-    int64_t body[LOCKSTEP_FIELDS_MAX] = {0};
-    uint32_t nodes[LOCKSTEP_NODES_MAX], count = 0;
-    uint16_t type = 0;
-    while (type < own->protocol.messages.count && own->messages[type].type != numbers[0])
-        type++;
-    if (type == own->protocol.messages.count)
-        misuse("sent a message of type %d, which has no name in .messages", numbers[0]);
-    if (to != LOCKSTEP_ALL && to != LOCKSTEP_OTHERS && (to < 1 || to > lockstep_nodes()))
-        misuse("sent %s to node %d, but the nodes are 1 to %d", own->messages[type].name, to, lockstep_nodes());
-    take_fields(own, type, numbers + 1, body);
-    for (int node = 1; node <= lockstep_nodes(); node++)
-        if (node == to || to == LOCKSTEP_ALL || (to == LOCKSTEP_OTHERS && node != lockstep_self()))
-            nodes[count++] = (uint32_t)node;
-    if (count == 0)
-        return;
-    count_burst(self, count);
-    const void *kept = effects_copy(call->out, nodes, count * sizeof *nodes).data;
-    effect_send(call->out, &own->protocol.messages, 0, type, body, kept, count)->after = self->written > self->stored
-                                                                                             ? self->written
-                                                                                             : 0;
+    struct own_member *self = own_acting("lockstep_now");
+    self->clock.read = true;
+    return (int)(self->node->explored ? self->clock.now_ms : (call->now_ns - self->zero_ns) / NS_PER_MS);
 }
 
 static uint16_t timer_of(const char *function, int timer)
 {
-    const struct own_member *self = acting(function);
+    const struct own_member *self = own_acting(function);
     if (timer < 0 || timer >= OWN_COUNT(timers) || self->own->code->timers[timer] == NULL)
-        misuse("used timer %d, which has no name in .timers", timer);
+        own_misuse("used timer %d, which has no name in .timers", timer);
     return (uint16_t)timer;
 }
 
@@ -200,76 +182,16 @@ void lockstep_set_timer(int timer, int milliseconds)
 {
     uint16_t name = timer_of("lockstep_set_timer", timer);
     if (milliseconds < 1 || milliseconds > TIMER_MS_MAX)
-        misuse("set a timer to %d ms, but it takes 1 to %d", milliseconds, TIMER_MS_MAX);
+        own_misuse("set a timer to %d ms, but it takes 1 to %d", milliseconds, TIMER_MS_MAX);
+    call->member->clock.due_ms[timer] = call->member->clock.now_ms + milliseconds;
     effect_arm(call->out, 0, name, 0, call->now_ns + (int64_t)milliseconds * NS_PER_MS);
 }
 
 void lockstep_cancel_timer(int timer)
 {
     uint16_t name = timer_of("lockstep_cancel_timer", timer);
+    call->member->clock.due_ms[timer] = 0;
     effect_disarm(call->out, 0, name, 0);
-}
-
-/* ---- stable storage ---- */
-
-void lockstep_store(const void *data, size_t size)
-{
-    struct own_member *self = acting("lockstep_store");
-    if (size < 1 || size > LOCKSTEP_STABLE_MAX)
-        misuse("stored %zu bytes, but stable storage takes 1 to %d (LOCKSTEP_STABLE_MAX)", size, LOCKSTEP_STABLE_MAX);
-    if (size == self->stable_size && memcmp(self->stable, data, size) == 0)
-        return;
-    memcpy(self->stable, data, size);
-    self->stable_size = size;
-    own_member_store(self, call->out);
-}
-
-bool lockstep_load(void *data, size_t size)
-{
-    const struct own_member *self = acting("lockstep_load");
-    if (self->stable_size == 0)
-        return false;
-    if (size != self->stable_size)
-        misuse("loaded %zu bytes, but %zu were stored; each lockstep_store() replaces all that was there", size,
-               self->stable_size);
-    memcpy(data, self->stable, size);
-    return true;
-}
-
-/* ---- answers and decisions ---- */
-
-void lockstep_answer(int value)
-{
-    struct own_member *self = acting("lockstep_answer");
-    char bytes[16];
-    if (!self->serving)
-        return;
-    struct span answer = effects_copy(call->out, bytes, (size_t)snprintf(bytes, sizeof bytes, ":%d\r\n", value));
-    effect_reply(call->out, REPLY_ANSWER, false, self->queue[0].number, 1, answer)->after = self->written > self->stored
-                                                                                                ? self->written
-                                                                                                : 0;
-    self->serving = false;
-    memmove(self->queue, self->queue + 1, --self->queue_count * sizeof *self->queue);
-}
-
-void lockstep_decide(int about, int value)
-{
-    struct own_member *self = acting("lockstep_decide");
-    struct own_decision *decisions = self->decisions;
-    uint32_t fresh = 0;
-    for (uint32_t i = 0; i < self->decision_count; i++) {
-        if (decisions[i].about == about && decisions[i].value == value)
-            return;
-        fresh += decisions[i].after != 0;
-    }
-    if (fresh == OWN_DECISIONS_MAX || call->decided++ == OWN_DECISIONS_MAX)
-        misuse("has decided more than %d things at once, which is the limit", OWN_DECISIONS_MAX);
-    if (self->decision_count == OWN_DECISIONS_MAX)
-        memmove(decisions, decisions + 1, --self->decision_count * sizeof *decisions);
-    struct own_decision *decision = &decisions[self->decision_count++];
-    *decision = (struct own_decision){about, value, self->written > self->stored ? self->written : 0};
-    if (decision->after == 0)
-        own_member_note_decision(decision, call->out);
 }
 
 /* ---- for people ---- */
@@ -278,7 +200,7 @@ void lockstep_print(const char *format, ...)
 {
     char words[512];
     if (call->text == NULL)
-        misuse("called lockstep_print(), which is only for .print; use lockstep_note()");
+        own_misuse("called lockstep_print(), which is only for .print; use lockstep_note()");
     va_list arguments;
     va_start(arguments, format);
     vsnprintf(words, sizeof words, format, arguments);
@@ -287,14 +209,21 @@ void lockstep_print(const char *format, ...)
     text_add(call->text, words);
 }
 
+void own_note(struct effects *out, const char *words)
+{
+    char line[OWN_NOTE_SIZE];
+    snprintf(line, sizeof line, "%s", words);
+    make_one_line(line);
+    effect_note(out, (const char *)effects_copy(out, line, strlen(line) + 1).data, 0);
+}
+
 void lockstep_note(const char *format, ...)
 {
     char words[OWN_NOTE_SIZE];
-    (void)acting("lockstep_note");
+    (void)own_acting("lockstep_note");
     va_list arguments;
     va_start(arguments, format);
     vsnprintf(words, sizeof words, format, arguments);
     va_end(arguments);
-    make_one_line(words);
-    effect_note(call->out, (const char *)effects_copy(call->out, words, strlen(words) + 1).data, 0);
+    own_note(call->out, words);
 }

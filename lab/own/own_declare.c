@@ -11,10 +11,11 @@
 #include "lab/own/own_internal.h"
 #include "service/none/none.h"
 
+static_assert(OWN_COUNT(requests) == OWN_COMMANDS_MAX && OWN_COUNT(timers) <= EXPLORE_TIMERS_MAX);
+
 static const char separators[] = " ,()";
 
-/* Takes the next word off the text. False at its end, and for a word that is too long or is no name. */
-static bool next_word(const char **text, char word[OWN_NAME_SIZE])
+bool own_next_word(const char **text, char word[OWN_NAME_SIZE])
 {
     const char *at = *text + strspn(*text, separators);
     size_t length = 0;
@@ -28,7 +29,7 @@ static bool next_word(const char **text, char word[OWN_NAME_SIZE])
     return true;
 }
 
-static bool is_over(const char *text)
+bool own_is_over(const char *text)
 {
     return text[strspn(text, separators)] == '\0';
 }
@@ -42,11 +43,11 @@ static bool names_fit(struct own *own, const char *const *list, int count, const
         const char *rest = list[i];
         if (rest == NULL)
             continue;
-        if (!next_word(&rest, name) || (alone && strcmp(name, list[i]) != 0))
+        if (!own_next_word(&rest, name) || (alone && strcmp(name, list[i]) != 0))
             return own_refuse(own->why, path, "\"%.60s\" in .%s is no name: use 1 to %d letters, digits, _ and -",
                               list[i], what, OWN_NAME_SIZE - 1);
         for (int before = 0; before < i; before++)
-            if ((rest = list[before]) != NULL && next_word(&rest, other) && strcasecmp(name, other) == 0)
+            if ((rest = list[before]) != NULL && own_next_word(&rest, other) && strcasecmp(name, other) == 0)
                 return own_refuse(own->why, path, "%s is in .%s twice", name, what);
     }
     return true;
@@ -54,83 +55,55 @@ static bool names_fit(struct own *own, const char *const *list, int count, const
 
 /* ---- messages ---- */
 
-/* Reads "[16 + 1]". Returns 0 for anything but a sum of numbers. */
-static long array_length(const char **text)
+struct own_message *own_declare_message(struct own *own, int number, const char **text)
 {
-    long length = 0;
-    do {
-        char *end;
-        long term = strtol(*text + 1, &end, 0);
-        if (term < 0 || term > INT32_MAX || length > INT32_MAX)
-            return 0;
-        length += term;
-        *text = end + strspn(end, " ");
-    } while (**text == '+');
-    return *(*text)++ == ']' ? length : 0;
+    uint32_t place = own->protocol.messages.count++;
+    struct own_message *message = &own->messages[place];
+    message->type = number;
+    if (!own_next_word(text, message->name))
+        *text = ""; /* names_fit() refuses it */
+    own->message_types[place] = (struct message_type){.name = message->name, .fields = message->layout};
+    own->protocol.messages.types = own->message_types;
+    return message;
 }
 
-/* Each element of an array becomes a field, such as "clock[2]". */
-static bool take_fields(struct own *own, const char *text, const char *path)
+/* Each element of an array becomes a number of its own, such as "clock[2]". For scenarios, a string has its CRC-32C in
+ * "$key", and any other bulky field its length in "#entries". Traces leave out the names that begin with $. */
+bool own_declare_field(struct own *own, struct own_field field, const char *path)
 {
-    char name[OWN_NAME_SIZE];
-    for (const char *rest = text; !is_over(rest);) {
-        bool named = next_word(&rest, name), array = named && rest[strspn(rest, " ")] == '[';
-        rest += strspn(rest, " ");
-        long length = array ? array_length(&rest) : named;
-        if (length == 0)
-            return own_refuse(own->why, path,
-                              "LOCKSTEP_MESSAGE takes names of at most %d letters, and arrays whose length is a "
-                              "number, a #define or a sum of these: LOCKSTEP_MESSAGE(round, clock[4 + 1])",
-                              OWN_NAME_SIZE - 1);
-        if (length > LOCKSTEP_FIELDS_MAX - own->field_count)
-            return own_refuse(own->why, path,
-                              "its messages are too large: with '%s' they have %ld numbers, and LOCKSTEP_FIELDS_MAX "
-                              "is %d; send several smaller ones",
-                              name, own->field_count + length, LOCKSTEP_FIELDS_MAX);
-        for (int i = 0; i < length; i++)
-            snprintf(own->field_names[own->field_count++], sizeof own->field_names[0], array ? "%s[%d]" : "%s", name,
-                     own->language->first_index + i);
+    enum { BULK_NUMBERS = 2 }; /* whose room a bulk takes in a body */
+    struct own_message *message = &own->messages[own->protocol.messages.count - 1];
+    struct message_type *type = &own->message_types[own->protocol.messages.count - 1];
+    for (int i = 0; i < message->field_count; i++)
+        if (strcmp(message->fields[i].name, field.name) == 0)
+            return own_refuse(own->why, path, "%s in .messages has the field '%s' twice", message->name, field.name);
+    message->bulky |= own_is_bulky(&field);
+    int count = field.length > 0 ? field.length : 1, most = LOCKSTEP_FIELDS_MAX - message->bulky * BULK_NUMBERS;
+    if (count > most - message->number_count)
+        return own_refuse(own->why, path,
+                          "%s in .messages is too large: with '%s' it has %d fields, each element of an array counted, "
+                          "and the limit is %d (LOCKSTEP_FIELDS_MAX); %s has any length",
+                          message->name, field.name, message->number_count + count, most,
+                          own->language->first_index == 0 ? "a LOCKSTEP_LIST" : "a field such as `entries*`");
+    field.first = message->number_count;
+    message->fields[message->field_count++] = field;
+    for (int i = 0; i < count; i++) {
+        int place = message->number_count++;
+        char *name = message->layout_names[place];
+        snprintf(name, sizeof message->layout_names[0],
+                 field.kind == OWN_STRING ? "$%s"
+                 : own_is_bulky(&field)   ? "#%s"
+                 : field.length > 0       ? "%s[%d]"
+                                          : "%s",
+                 field.name, own->language->first_index + i);
+        message->layout[place] = (struct field){name, FIELD_I64, (uint32_t)place * (uint32_t)sizeof(int64_t)};
     }
-    return true;
-}
-
-/* Adds the field of that name, or all elements of that array. False if there is none, or if it is there already. */
-static bool carry(const struct own *own, struct own_message *message, struct message_type *type, const char *name)
-{
-    uint32_t before = type->field_count;
-    for (int place = 0; place < own->field_count; place++) {
-        const char *field = own->field_names[place];
-        if (strcspn(field, "[") != strlen(name) || strncmp(field, name, strlen(name)) != 0)
-            continue;
-        for (uint32_t i = 0; i < before; i++)
-            if (message->places[i] == place)
-                return false;
-        message->places[type->field_count] = place;
-        message->fields[type->field_count++] = (struct field){field, FIELD_I64, type->struct_size};
-        type->struct_size += (uint32_t)sizeof(int64_t);
+    type->field_count = (uint32_t)message->number_count;
+    type->struct_size = type->field_count * (uint32_t)sizeof(int64_t);
+    if (message->bulky) {
+        message->layout[type->field_count++] = (struct field){"$", FIELD_BYTES, type->struct_size};
+        type->struct_size += (uint32_t)sizeof(struct span);
     }
-    return type->field_count > before;
-}
-
-static bool take_messages(struct own *own, const char *path)
-{
-    uint32_t count = 0;
-    for (int number = 0; number < OWN_COUNT(messages); number++) {
-        const char *text = own->code->messages[number], *rest = text;
-        struct own_message *message = &own->messages[count];
-        char name[OWN_NAME_SIZE];
-        if (text == NULL || !next_word(&rest, message->name))
-            continue;
-        struct message_type *type = &own->message_types[count++];
-        message->type = number;
-        *type = (struct message_type){.name = message->name, .fields = message->fields};
-        while (!is_over(rest))
-            if (!next_word(&rest, name) || !carry(own, message, type, name))
-                return own_refuse(own->why, path,
-                                  "\"%.80s\" in .messages may name only fields of LOCKSTEP_MESSAGE, and each once",
-                                  text);
-    }
-    own->protocol.messages = (struct message_table){.types = own->message_types, .count = count};
     return true;
 }
 
@@ -146,18 +119,26 @@ static bool take_requests(struct own *own, const char *path)
 {
     for (int number = 0; number < OWN_COUNT(requests); number++) {
         const char *text = own->code->requests[number], *rest = text;
-        char *name = own->request_names[number], value[OWN_NAME_SIZE];
-        if (text == NULL || !next_word(&rest, name))
+        char *name = own->request_names[number], argument[OWN_NAME_SIZE];
+        if (text == NULL || !own_next_word(&rest, name))
             continue;
         for (char *at = name; *at != '\0'; at++)
             *at = (char)toupper((unsigned char)*at);
-        own->commands[own->command_count++] = (struct service_command){
-            .name = name, .op = (uint16_t)(OWN_OP_FIRST + number), .arguments = next_word(&rest, value)};
-        if (!is_over(rest))
+        char *forms = own->commands.forms[own->command_count];
+        uint8_t count = 0;
+        for (; count < OWN_ARGUMENTS_MAX && own_next_word(&rest, argument); rest += *rest == '$')
+            forms[count++] = *rest != '$'                   ? OWN_FORM_NUMBER
+                             : strcmp(argument, "key") == 0 ? OWN_FORM_KEY
+                                                            : OWN_FORM_STRING;
+        own->commands.list[own->command_count++] =
+            (struct service_command){.name = name, .op = (uint16_t)(OWN_OP_FIRST + number), .arguments = count};
+        if (!own_is_over(rest))
             return own_refuse(own->why, path,
-                              "\"%.80s\" in .requests has too many words: a request has one value at most", text);
+                              "\"%.80s\" in .requests may name up to %d arguments, of which strings end with $, as in "
+                              "\"PUT key$ value$\"",
+                              text, OWN_ARGUMENTS_MAX);
     }
-    own->service = (struct service){WITHOUT_STATE, .name = "own", .commands = own->commands, .deliver = deliver};
+    own->service = (struct service){WITHOUT_STATE, .name = "own", .commands = own->commands.list, .deliver = deliver};
     return true;
 }
 
@@ -184,9 +165,9 @@ static bool take_faults(struct own *own, const char *path)
     if (own->code->dead < 0 || own->code->dead >= LOCKSTEP_NODES_MAX)
         return own_refuse(own->why, path, ".dead is %d, but it counts nodes, from 0 to %d", own->code->dead,
                           LOCKSTEP_NODES_MAX - 1);
-    for (const char *rest = own->code->faults; rest != NULL && !is_over(rest);) {
+    for (const char *rest = own->code->faults; rest != NULL && !own_is_over(rest);) {
         const char *word = rest + strspn(rest, separators);
-        uint32_t found = next_word(&rest, name) ? world_fault_find(name) : 0;
+        uint32_t found = own_next_word(&rest, name) ? world_fault_find(name) : 0;
         if (found == 0)
             return own_refuse(own->why, path, "there is no fault '%.*s' for .faults; `lockstep help sim` lists them",
                               (int)strcspn(word, separators), word);
@@ -210,14 +191,13 @@ static bool handlers_fit(struct own *own, const char *path)
     return lacks == NULL || own_refuse(own->why, path, "its protocol has .%ss, but no .on_%s", lacks, lacks);
 }
 
-bool own_declare(struct own *own, const char *fields, const char *path)
+bool own_declare(struct own *own, const char *path)
 {
     const struct lockstep_protocol *code = own->code;
     take_timers_and_rules(own);
     return names_fit(own, code->messages, OWN_COUNT(messages), "messages", false, path) &&
            names_fit(own, code->requests, OWN_COUNT(requests), "requests", false, path) &&
            names_fit(own, code->timers, OWN_COUNT(timers), "timers", true, path) &&
-           names_fit(own, code->rules, OWN_COUNT(rules), "rules", true, path) &&
-           take_fields(own, fields != NULL ? fields : "", path) && take_messages(own, path) &&
-           take_requests(own, path) && exercise_attach(own, path) && take_faults(own, path) && handlers_fit(own, path);
+           names_fit(own, code->rules, OWN_COUNT(rules), "rules", true, path) && take_requests(own, path) &&
+           exercise_attach(own, path) && take_faults(own, path) && handlers_fit(own, path);
 }

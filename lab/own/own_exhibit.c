@@ -1,54 +1,41 @@
 /* What is checked across the nodes of a protocol of one's own, and what is explored by default.
  *
- * The file's checks want the states of all nodes, but the explorer has only facts of them. So a member states its bytes
- * as facts, and then their hash. The rule of that last fact puts the states together again and calls the check. */
+ * The file's checks want the states of all nodes, but the explorer has only facts of them. So a member states where its
+ * state is, and which version it has. The rule of that fact calls the check. */
 #include <string.h>
 
-#include "base/hash.h"
 #include "base/time.h"
 #include "lab/exhibit/facts_run.h"
 #include "lab/own/own_internal.h"
 
-enum { BYTES, WHOLE, DECIDES };
-enum { PIECE_WORDS = 3, PIECE_SIZE = 8 * PIECE_WORDS, PIECES_MAX = LOCKSTEP_STATE_MAX / PIECE_SIZE + 1 };
-enum { STATES_MAX = 2000000, LABEL_FIELDS_MAX = 4 };
-_Static_assert(PIECES_MAX + 1 + OWN_DECISIONS_MAX <= EXPLORE_FACTS_MAX, "the explorer keeps all facts of a member");
+enum { WHOLE, DECIDES };
+enum { STATES_MAX = 2000000 };
 
 static char sentence[OWN_SENTENCE_SIZE]; /* of the latest violation */
 
+/* A run remembers decisions, so there it is enough to state the new ones. */
 static void tell(const void *state, struct fact_rows *out)
 {
     const struct own_member *self = state;
-    uint64_t hash = 0;
+    const struct own_decisions *decisions = self->decisions;
     if (!self->started)
         return;
-    size_t size = self->own->language->state_size(self->own, self->state);
-    for (size_t at = 0; at < size; at += PIECE_SIZE) {
-        uint64_t words[PIECE_WORDS];
-        memcpy(words, self->state + at, sizeof words); /* the last piece ends in the fence */
-        fact_state(out, BYTES, words[0], words[1], words[2]);
-        hash = hash_mix(hash_mix(hash_mix(hash, words[0]), words[1]), words[2]);
-    }
-    fact_state(out, WHOLE, 0, self->queue_count > 0, hash);
-    for (const struct own_decision *at = self->decisions; at < self->decisions + self->decision_count; at++)
-        if (at->after == 0)
-            fact_state(out, DECIDES, (uint32_t)at->about, 0, (uint32_t)at->value);
+    fact_state(out, WHOLE, self->node->index, self->queue_count > 0, self->version);
+    for (uint32_t i = self->node->explored ? 0 : decisions->before; i < decisions->counted; i++)
+        fact_state(out, DECIDES, (uint32_t)decisions->list[i].about, 0, decisions->list[i].value);
 }
 
 /* Calls one of the two checks. NULL, or what it found. */
 static const char *check_all(enum own_entry entry, const struct fact_rows *rows, uint32_t count)
 {
-    static _Alignas(16) uint64_t states[LOCKSTEP_NODES_MAX][PIECES_MAX * PIECE_WORDS];
-    const struct state *nodes[LOCKSTEP_NODES_MAX + 2] = {NULL};
+    struct own_call call = {.own = own_current(), .entry = entry, .node_count = count};
     for (uint32_t place = 0; place < count; place++) {
-        for (uint32_t i = 0; i < rows[place].count && rows[place].list[i].kind == BYTES; i++) {
-            const struct fact *fact = &rows[place].list[i];
-            memcpy(&states[place][(size_t)i * PIECE_WORDS], (uint64_t[]){fact->number, fact->part, fact->value},
-                   PIECE_SIZE);
-            nodes[place + 1] = (const void *)states[place];
-        }
+        if (rows[place].count == 0)
+            continue;
+        struct own_node *node = call.nodes[place + 1] = own_node_at((uint32_t)rows[place].list[0].number);
+        if (node->explored)
+            node->wants = (uint32_t)rows[place].list[0].value;
     }
-    struct own_call call = {.own = own_current(), .entry = entry, .node_count = count, .input = nodes};
     return own_call(&call) ? NULL : memcpy(sentence, call.broken, sizeof sentence);
 }
 
@@ -63,15 +50,20 @@ static const char *check_decision(struct facts *facts, struct fact fact)
     const struct fact *one = facts_first(facts, DECIDES, fact.number), *other = facts_next(facts, one);
     if (other == NULL)
         return NULL;
-    snprintf(sentence, sizeof sentence,
-             fact.number == 0 ? "AGREEMENT both %d and %d have been decided"
-                              : "AGREEMENT both %d and %d have been decided about %d",
-             (int)one->value, (int)other->value, (int)fact.number);
+    struct text text = text_begin(sentence, sizeof sentence);
+    text_add(&text, "AGREEMENT both ");
+    own_decision_print(one->value, &text);
+    text_add(&text, " and ");
+    own_decision_print(other->value, &text);
+    text_add(&text, " have been decided");
+    if (fact.number != 0) {
+        text_add(&text, " about ");
+        text_add_i64(&text, (int)fact.number);
+    }
     return sentence;
 }
 
 static const struct fact_kind kinds[] = {
-    [BYTES] = {.name = "has bytes", .momentary = true},
     [WHOLE] = {.name = "has a state", .momentary = true, .rule = check_now},
     [DECIDES] = {.name = "decides", .rule = check_decision},
     {0},
@@ -85,6 +77,7 @@ static void sees(void *judge, struct world *const *world)
 {
     (void)judge;
     running = world;
+    own_nodes_clear();
 }
 
 /* A member's word is the time at which it last sent. */
@@ -115,16 +108,14 @@ static void check_silence(const struct facts_run *run, struct world *world)
 static void finish(void *judge, struct world *world)
 {
     const struct facts_run *run = judge;
-    char request[OWN_NAME_SIZE + 16];
     if (!world_is_healed(world))
         return;
     for (uint32_t place = 0; place < run->facts.member_count; place++) {
         const struct own_member *member = run->members[place].view.self;
         if (member == NULL || member->queue_count == 0)
             continue;
-        own_request_print(member->own, &member->queue[0], request, sizeof request);
-        snprintf(sentence, sizeof sentence, "node %u has not answered %s, long after the last fault", place + 1,
-                 request);
+        snprintf(sentence, sizeof sentence, "node %u has not answered %.100s, long after the last fault", place + 1,
+                 member->queue[0].words);
         world_violate(world, "PROGRESS", sentence);
         return;
     }
@@ -148,15 +139,14 @@ static bool goal(const void *const *facts, uint32_t count)
 
 /* ---- explorations ---- */
 
-/* The kinds of request take turns, and the values rise from 1 to 9. */
+/* The kinds of request take turns. The member makes the arguments of the request's number. */
 static struct explore_command command(uint32_t request)
 {
     const struct own *own = own_current();
     if (own->command_count == 0)
         return (struct explore_command){0};
-    const struct service_command *kind = &own->commands[request % own->command_count];
-    return (struct explore_command){
-        .op = kind->op, .argc = kind->arguments, .arguments = {(uint8_t)('1' + request / own->command_count % 9)}};
+    const struct service_command *kind = &own->commands.list[request % own->command_count];
+    return (struct explore_command){.op = kind->op, .argc = 1, .arguments = {(uint8_t)request}};
 }
 
 static const struct explore_property property = {
@@ -169,34 +159,11 @@ static const struct explore_property property = {
     .command = command,
 };
 
-/* A picture would otherwise leave out the fields that are 0, such as that of a vote against. */
-static void label_messages(struct own *own)
-{
-    for (uint32_t i = 0; i < own->protocol.messages.count; i++) {
-        struct own_message *message = &own->messages[i];
-        struct text text = text_begin(message->label, sizeof message->label);
-        uint32_t count = own->message_types[i].field_count;
-        text_add(&text, message->name);
-        for (const struct field *at = message->fields; at < message->fields + count; at++) {
-            if (at == message->fields + LABEL_FIELDS_MAX) {
-                text_add(&text, " ...");
-                break;
-            }
-            const char *const words[] = {" ", at->name, "={", at->name, "}"};
-            for (size_t word = 0; word < sizeof words / sizeof words[0]; word++)
-                text_add(&text, words[word]);
-        }
-        own->labels[i] = (struct picture_label){.of = message->name, .words = message->label};
-    }
-    own->picture.labels = own->labels;
-    own->exhibit.picture = &own->picture;
-}
-
 void own_exhibit_fill(struct own *own)
 {
     struct exhibit *exhibit = &own->exhibit;
     uint32_t faults = exhibit->faults;
-    label_messages(own);
+    own_label_messages(own);
     exhibit->protocol = &own->protocol;
     exhibit->service = own->service.name;
     exhibit->judge = (struct exhibit_judge){.watch.effect = note_sending, .finish = finish, .sees = sees};
@@ -204,7 +171,6 @@ void own_exhibit_fill(struct own *own)
     exhibit->usual = (struct explore_config){
         .nodes = 3,
         .requests = own->command_count > 0 ? 2 : 0,
-        .timers = {1, 1, 1, 1},
         .crashes = (faults & (WORLD_CRASH | WORLD_POWER)) != 0,
         .restarts = true,
         .doubling = (faults & WORLD_DUPLICATE) != 0,
@@ -212,4 +178,5 @@ void own_exhibit_fill(struct own *own)
         .synchronous = true,
         .states_max = STATES_MAX,
     };
+    memset(exhibit->usual.timers, 1, sizeof exhibit->usual.timers);
 }

@@ -1,124 +1,68 @@
-/* A member that runs a protocol's own code: it turns events into calls of the handlers.
- *
- * Stable storage is one record, and the log is cut before the latest. The code sees a write as done at once, because
- * whatever it lets the outside know afterwards waits for that record. Requests wait in a queue, and each is handed over
- * in a step of its own. */
-#include <limits.h>
+/* A member that runs a protocol's own code: it turns events into calls of the handlers. */
 #include <string.h>
 
-#include "base/panic.h"
+#include "base/time.h"
 #include "lab/own/own_internal.h"
 #include "lessons/lesson.h"
 
-static const struct field stored_fields[] = {MESSAGE_FIELDS(own_stored, OWN_STORED_FIELDS)};
-static const struct message_type record_types[] = {MESSAGE_TYPE("STABLE", own_stored, stored_fields)};
-
-void own_member_store(struct own_member *self, struct effects *out)
-{
-    const struct own_stored record = {effects_copy(out, self->stable, self->stable_size)};
-    self->written = effect_store(out, &self->own->protocol.records, 0, 0, &record);
-}
-
-void own_member_note_decision(const struct own_decision *decision, struct effects *out)
-{
-    char words[OWN_NOTE_SIZE];
-    int length = snprintf(words, sizeof words, decision->about == 0 ? "decides %d" : "decides %d about %d",
-                          decision->value, decision->about);
-    effect_note(out, (const char *)effects_copy(out, words, (size_t)length + 1).data, 0);
-}
-
-void own_request_print(const struct own *own, const struct own_request *request, char *out, size_t size)
-{
-    const char *name = own->request_names[request->type];
-    bool valued = service_command_find(own->commands, span_string(name))->arguments > 0;
-    snprintf(out, size, valued ? "%s %d" : "%s", name, request->value);
-}
-
 /* ---- handlers ---- */
 
-static void handle(struct own_member *self, struct own_call call, const struct event *event, struct effects *out)
+/* The call gets the member's state. */
+static void address(const struct own_member *self, struct own_call *call)
 {
-    static const uint8_t fence[OWN_FENCE_SIZE];
-    call.own = self->own;
-    call.node_count = self->spec->member_count;
-    call.node = self->spec->self;
-    call.member = self;
-    call.out = out;
-    call.now_ns = event->now_ns;
-    if (own_call(&call) && memcmp(self->state + self->own->code->state_size, fence, sizeof fence) != 0)
-        own_blame(&call, "CRASH", "", "wrote behind the end of struct state; check its arrays, and .state_size");
-    memcpy(self->broken, call.broken, sizeof self->broken);
+    call->own = self->own;
+    call->node_count = self->spec->member_count;
+    call->node = self->spec->self;
+    call->nodes[call->node] = self->node;
+    if (self->node->explored)
+        self->node->wants = self->version;
 }
 
-static void on_message(struct own_member *self, const struct event *event, struct effects *out)
+void own_handle(struct own_member *self, struct own_call *call, const struct event *event, struct effects *out)
 {
-    const struct own_message *message = &self->own->messages[event->message.type];
-    int numbers[1 + LOCKSTEP_FIELDS_MAX] = {message->type};
-    for (uint32_t i = 0; i < self->own->message_types[event->message.type].field_count; i++)
-        numbers[1 + message->places[i]] = (int)((const int64_t *)event->message.body)[i];
-    const struct own_call call = {
-        .entry = OWN_MESSAGE, .subject = message->name, .number = (int)event->message.from.node, .input = numbers};
-    handle(self, call, event, out);
+    struct own_node *node = self->node;
+    if (!self->own->has[call->entry])
+        return;
+    address(self, call);
+    call->member = self;
+    call->out = out;
+    call->now_ns = event->now_ns;
+    bool fine = own_call(call);
+    node->holds = node->wants = OWN_NOTHING;
+    if (!fine)
+        memcpy(self->broken, call->broken, sizeof self->broken);
+    else if (!node->explored)
+        self->version++;
+    else if ((node->holds = own_shelve(buffer_span(&node->packed))) != OWN_NOTHING)
+        self->version = node->holds;
+    else
+        snprintf(self->broken, sizeof self->broken,
+                 "MISUSE the states of nodes fill the %zu MiB that the explorer has for them; explore less",
+                 heap_size(own_heap()) >> 20);
+    if (!self->clock.read)
+        self->clock = (struct own_clock){0};
+}
+
+/* The clock is set by the wall clock, so that it goes on after a crash. From then on it runs with the timers. */
+static void on_start(struct own_member *self, const struct event *event, struct effects *out)
+{
+    const int64_t first_wall_ns = INT64_C(1700000000) * NS_PER_S, most_ns = 1000000 * NS_PER_S;
+    int64_t passed_ns = event->wall_ns - first_wall_ns;
+    self->zero_ns = event->now_ns - (passed_ns < 0 ? 0 : passed_ns < most_ns ? passed_ns : most_ns);
+    self->started = true;
+    self->incarnation = event->start.incarnation;
+    self->stored = event->start.position;
+    own_handle(self, &(struct own_call){.entry = OWN_START}, event, out);
 }
 
 static void on_timeout(struct own_member *self, const struct event *event, struct effects *out)
 {
     int timer = event->timeout.name;
-    handle(self, (struct own_call){.entry = OWN_TIMER, .subject = self->own->code->timers[timer], .number = timer},
-           event, out);
-}
-
-static const char *enqueue(void *state, const struct command *command, uint64_t number, struct effects *out)
-{
-    struct own_member *self = state;
-    struct span arguments = command->arguments, word;
-    int type = command->op - OWN_OP_FIRST;
-    int64_t value = 0;
-    (void)out;
-    if (type < 0 || type >= OWN_COUNT(requests) || self->own->code->requests[type] == NULL)
-        return "ERR the protocol has no such request";
-    if (argument_next(&arguments, &word) && (!number_parse_i64(word, &value) || value < INT_MIN || value > INT_MAX))
-        return "ERR the value of a request is an int";
-    if (self->queue_count == OWN_QUEUE_MAX)
-        return "BUSY 8 requests wait at this node";
-    self->queue[self->queue_count++] = (struct own_request){.number = number, .type = type, .value = (int)value};
-    return NULL;
-}
-
-static void serve(struct own_member *self, const struct event *event, struct effects *out)
-{
-    char words[OWN_NAME_SIZE + 16];
-    if (self->serving || self->queue_count == 0)
-        return;
-    const struct own_request *request = &self->queue[0];
-    self->serving = true;
-    own_request_print(self->own, request, words, sizeof words);
-    if (self->spec->service == NULL) /* the explorer has no clients that could tell it */
-        effect_note(out, (const char *)effects_copy(out, words, strlen(words) + 1).data, 0);
-    handle(self,
-           (struct own_call){.entry = OWN_REQUEST, .subject = words, .number = request->type, .value = request->value},
-           event, out);
-}
-
-static void on_stored(struct own_member *self, const struct event_stored *stored, struct effects *out)
-{
-    self->stored = stored->position > self->stored ? stored->position : self->stored;
-    for (struct own_decision *at = self->decisions; at < self->decisions + self->decision_count; at++) {
-        if (at->after == 0 || at->after > self->stored)
-            continue;
-        at->after = 0;
-        own_member_note_decision(at, out);
-    }
-}
-
-static void on_restore(struct own_member *self, const struct event_restore *restore)
-{
-    const struct own_stored *record = restore->body;
-    if (restore->kind != RESTORE_RECORD || record->data.size > sizeof self->stable)
-        return;
-    self->stable_size = record->data.size;
-    if (record->data.size > 0)
-        memcpy(self->stable, record->data.data, record->data.size);
+    if (self->clock.due_ms[timer] > self->clock.now_ms)
+        self->clock.now_ms = self->clock.due_ms[timer];
+    self->clock.due_ms[timer] = 0;
+    struct own_call call = {.entry = OWN_TIMER, .subject = self->own->code->timers[timer], .number = timer};
+    own_handle(self, &call, event, out);
 }
 
 static void step(void *state, const struct event *event, struct effects *out)
@@ -126,39 +70,37 @@ static void step(void *state, const struct event *event, struct effects *out)
     struct own_member *self = state;
     if (self->broken[0] != '\0')
         return;
-    if (lesson_log_step(&self->log, event, out))
-        own_member_store(self, out);
+    own_take_back(self->node);
+    self->decisions->before = self->decisions->counted;
+    own_stable_step(self, event, out);
     switch (event->kind) {
     case EVENT_RESTORE:
-        on_restore(self, &event->restore);
+        own_stable_restore(self, &event->restore);
         return;
     case EVENT_START:
-        self->started = true;
-        self->stored = event->start.position;
-        handle(self, (struct own_call){.entry = OWN_START}, event, out);
+        on_start(self, event, out);
         break;
     case EVENT_STORED:
-        on_stored(self, &event->stored, out);
+        self->stored = event->stored.position > self->stored ? event->stored.position : self->stored;
+        own_decisions_count(self, out);
         break;
     case EVENT_MESSAGE:
-        on_message(self, event, out);
+        own_receive(self, event, out);
         break;
     case EVENT_TIMEOUT:
         on_timeout(self, event, out);
         break;
     case EVENT_REQUEST:
-        lesson_on_request(self, enqueue, &self->highest_number, event, out);
-        serve(self, event, out);
-        break;
     case EVENT_TURN:
-        serve(self, event, out);
+        own_serve(self, event, out);
         break;
     case EVENT_RESULT:
     case EVENT_STATE:
     case EVENT_PEER:
         break;
     }
-    if (!self->serving && self->queue_count > 0)
+    own_decisions_sum_up(self, out);
+    if (own_may_serve(self))
         effect_again(out);
 }
 
@@ -182,12 +124,8 @@ static void status(const void *state, struct member_status *out)
 static void print(const void *state, struct text *out)
 {
     const struct own_member *self = state;
-    struct own_call call = {.own = self->own,
-                            .entry = OWN_PRINT,
-                            .node_count = self->spec->member_count,
-                            .node = self->spec->self,
-                            .input = self->state,
-                            .text = out};
+    struct own_call call = {.entry = OWN_PRINT, .text = out};
+    address(self, &call);
     if (!own_call(&call))
         text_add(out, call.broken);
 }
@@ -195,48 +133,52 @@ static void print(const void *state, struct text *out)
 static void canonical(const void *state, struct canon *out)
 {
     const struct own_member *self = state;
-    const uint64_t numbers[] = {self->started,     self->broken[0] != '\0', self->serving,
-                                self->queue_count, self->decision_count,    self->stable_size};
+    const struct own_decisions *decisions = self->decisions;
+    const uint64_t numbers[] = {self->started,    self->broken[0] != '\0', self->handed,        self->queue_count,
+                                decisions->count, self->version,           self->stable.shelved};
     canon_bytes(out, numbers, sizeof numbers);
     canon_position(out, self->written, self->stored);
     canon_bytes(out, self->queue, self->queue_count * sizeof *self->queue);
-    for (const struct own_decision *at = self->decisions; at < self->decisions + self->decision_count; at++) {
-        canon_u64(out, (uint64_t)(uint32_t)at->about << 32 | (uint32_t)at->value);
-        canon_position(out, at->after, self->stored);
+    for (uint32_t i = 0; i < decisions->count; i++) {
+        canon_u64(out, (uint32_t)decisions->list[i].about);
+        canon_u64(out, decisions->list[i].value);
+        canon_position(out, decisions->list[i].after, self->stored);
     }
-    canon_bytes(out, self->stable, self->stable_size);
-    canon_bytes(out, self->state, self->own->language->state_size(self->own, self->state));
+    canon_bytes(out, &self->clock, sizeof self->clock);
 }
 
 /* ---- the table ---- */
 
-static size_t heap_bytes(const struct group_spec *spec)
+static size_t heap_bytes(const struct group_spec *)
 {
-    (void)spec;
-    return HEAP_REGION_SIZE_MIN + 2 * (sizeof(struct own_member) + LOCKSTEP_STATE_MAX + OWN_FENCE_SIZE);
+    enum { EXPLORED_DECISIONS_BYTES = 64 << 10 };
+    return HEAP_REGION_SIZE_MIN + 2 * sizeof(struct own_member) + own_queue_heap_size() + EXPLORED_DECISIONS_BYTES;
 }
 
-static uint32_t effects_max(const struct group_spec *spec)
+static uint32_t effects_max(const struct group_spec *)
 {
-    (void)spec;
-    return OWN_CALLS_MAX + OWN_DECISIONS_MAX + LESSON_COMMANDS_MAX + 8;
+    return OWN_CALLS_MAX + OWN_DECISIONS_NOTED + OWN_REQUESTS_MAX + 8;
 }
 
 static size_t scratch_max(const struct group_spec *spec)
 {
-    return effects_max(spec) * ((size_t)EFFECT_SCRATCH_SIZE_MAX + LOCKSTEP_STABLE_MAX);
+    return effects_max(spec) * ((size_t)EFFECT_SCRATCH_SIZE_MAX + LOCKSTEP_NODES_MAX * sizeof(uint32_t));
 }
 
 static void *create(struct heap *heap, const struct group_spec *spec, uint64_t seed)
 {
     const struct own *own = (const void *)spec->protocol;
-    struct own_member *self = heap_alloc_zero(heap, sizeof *self + own->code->state_size + OWN_FENCE_SIZE);
-    invariant(self != NULL, "heap_size() counts what create() needs");
+    struct own_member *self = lesson_alloc(heap, sizeof *self);
     self->own = own;
     self->spec = spec;
+    self->heap = heap;
+    self->node = own_node_begin(own, spec);
+    self->version = self->node->wants;
+    self->stable.shelved = OWN_NOTHING;
+    self->decisions = self->node->explored ? lesson_alloc(heap, sizeof *self->decisions) : &self->node->decisions;
+    map_init(&self->decisions->places, self->node->explored ? heap : own_heap());
     random_seed(&self->random, seed);
     own_set_running(own);
-    own->language->prepare(self);
     return self;
 }
 
@@ -246,7 +188,7 @@ void own_member_fill(struct protocol *protocol)
     protocol->summary = "A protocol of one's own.";
     protocol->durable = true;
     protocol->members_max = LOCKSTEP_NODES_MAX;
-    protocol->records = (struct message_table){.types = record_types, .count = 1};
+    protocol->records = own_records;
     protocol->heap_size = heap_bytes;
     protocol->effects_max = effects_max;
     protocol->scratch_max = scratch_max;

@@ -2,6 +2,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/crc32c.h"
 #include "base/number.h"
 #include "lab/scenario/scenario_sight.h"
 
@@ -130,6 +131,28 @@ static bool split_test(struct span word, struct span *name, struct span *value, 
     return false;
 }
 
+static const struct field *find_field(const struct message_type *type, const char *name)
+{
+    for (uint32_t i = 0; i < type->field_count; i++)
+        if (strcmp(type->fields[i].name, name) == 0)
+            return &type->fields[i];
+    return NULL;
+}
+
+/* A string in a message of a protocol of one's own is known by its checksum, which is in the field "$NAME". */
+static bool take_string_test(const struct reader *reader, struct sight_test *test)
+{
+    const struct sight_pattern *pattern = reader->out;
+    char name[1 + sizeof test->name];
+    if (pattern->kind != SIGHT_SENDS && pattern->kind != SIGHT_RECEIVES)
+        return false;
+    snprintf(name, sizeof name, "$%s", test->name);
+    test->field = find_field(protocol_message(reader->protocol, pattern->slot, pattern->type), name);
+    if (test->field != NULL)
+        test->number = crc32c(0, test->text, strlen(test->text));
+    return test->field != NULL;
+}
+
 static bool take_test(struct reader *reader)
 {
     struct span name, value, word = take(reader);
@@ -145,6 +168,8 @@ static bool take_test(struct reader *reader)
         return false;
     test->is_number = number_parse_i64(value, &test->number);
     bool ordered = comparison != IS_EQUAL && comparison != IS_OTHER;
+    if (take_string_test(reader, test))
+        return !ordered || fail(reader, "'%s' is a string, which takes only = and !=", test->name);
     if (!test->is_number && (ordered || reader->out->kind != SIGHT_STATE))
         return fail(reader, "'%.*s' compares with '%s', which is no integer", (int)word.size, (const char *)word.data,
                     test->text);
@@ -178,20 +203,13 @@ static bool take_named_tests(struct reader *reader, const char *const *names)
     return true;
 }
 
-static const struct field *find_field(const struct message_type *type, const char *name)
-{
-    for (uint32_t i = 0; i < type->field_count; i++)
-        if (strcmp(type->fields[i].name, name) == 0)
-            return &type->fields[i];
-    return NULL;
-}
-
 static bool no_field(struct reader *reader, const struct message_type *type, const char *name)
 {
     char list[300] = "";
     for (uint32_t i = 0; i < type->field_count; i++) {
         size_t length = strlen(list);
-        snprintf(list + length, sizeof list - length, "%s%s", i > 0 ? ", " : "", type->fields[i].name);
+        const char *field = type->fields[i].name + (type->fields[i].name[0] == '$');
+        snprintf(list + length, sizeof list - length, "%s%s", i > 0 && field[0] != '\0' ? ", " : "", field);
     }
     return fail(reader, "%s has no field '%s'; it has %s", type->name, name, list);
 }
@@ -204,7 +222,7 @@ static bool take_field_tests(struct reader *reader, const struct message_type *t
         return false;
     for (uint32_t i = 0; i < reader->out->test_count; i++) {
         struct sight_test *test = &reader->out->tests[i];
-        test->field = find_field(type, test->name);
+        test->field = test->field != NULL ? test->field : find_field(type, test->name);
         if (test->field == NULL)
             return no_field(reader, type, test->name);
     }

@@ -265,6 +265,11 @@ static void options_fill(struct process *process)
     bool short_log = !world->options.calm && world->options.protocol->masks == MASKS_ARBITRARY &&
                      world_key(world->options.seed, KEY_TUNING, 7, 0) % 3 == 0;
     process->options.log_bytes = short_log ? 64 << 10 : 1 << 20;
+    const struct workload *workload = workload_of(&world->options);
+    if (workload->log_mib > 0)
+        process->options.log_bytes = (uint64_t)workload->log_mib << 20;
+    if (workload->message_mib > 0)
+        process->spec.tuning.command_bytes_max = (uint64_t)workload->message_mib << 20;
     process->options.increment_data_bytes_min = world->options.increments;
     if (world->options.cold)
         process->options.cache = cache_draw(process);

@@ -177,8 +177,10 @@ size_t message_print(const struct message_type *type, const void *body, char *ou
     struct text text = text_begin(out, size);
     text_add(&text, type->name);
     text_add(&text, " {");
-    for (uint32_t i = 0; i < type->field_count; i++) {
-        if (i > 0)
+    for (uint32_t i = 0, printed = 0; i < type->field_count; i++) {
+        if (type->fields[i].name[0] == '$') /* the protocol's picture puts it into words */
+            continue;
+        if (printed++ > 0)
             text_add(&text, " ");
         print_field(&text, &type->fields[i], member(body, &type->fields[i]));
     }

@@ -1,16 +1,17 @@
 /* Protocols in C.
  *
- *   own_c.c        loads a file and calls its functions
- *   own_compile.c  runs the compiler
- *   own_symbols.c  refuses writable variables, and calls that could make two runs of a seed differ
- *   own_guard.c    catches crashes and endless loops in the file's code
- *   own_line.c     finds the line at which that code stands */
+ *   own_c.c          loads a file and calls its functions
+ *   own_c_message.c  its `struct message`
+ *   own_compile.c    runs the compiler
+ *   own_symbols.c    refuses writable variables, and calls that could make two runs of a seed differ
+ *   own_guard.c      catches crashes and endless loops in the file's code
+ *   own_line.c       finds the line at which that code stands */
 #ifndef LOCKSTEP_LAB_OWN_C_OWN_C_H
 #define LOCKSTEP_LAB_OWN_C_OWN_C_H
 
 #include "lab/own/own_internal.h"
 
-enum { OWN_FRAMES_MAX = 24, OWN_PLACE_SIZE = 64 };
+enum { OWN_FRAMES_MAX = 24, OWN_PLACE_SIZE = 64, OWN_C_FIELDS_MAX = 256 };
 
 /* Compiles, checks and opens the file. Returns the handle of dlopen(), or NULL. The bytes of the file, and of the
  * headers of its own that it includes, are mixed into `digest`. `file` gets a descriptor of the library. */
@@ -33,6 +34,19 @@ struct own_library {
     uintptr_t asked;    /* the latest address that was looked up, because shrinking repeats one crash many times */
     char place[OWN_PLACE_SIZE];
 };
+
+/* A loaded file's `runtime`. */
+struct own_c {
+    struct own_library library;
+    struct own_field fields[OWN_C_FIELDS_MAX]; /* of its `struct message` */
+    int field_count;
+    size_t message_size;
+};
+
+/* Declares the file's messages. `fields` is the text of LOCKSTEP_MESSAGE, or NULL. */
+bool own_c_declare_messages(struct own *own, const char *fields, const char *path);
+/* The message of a call of on_message. */
+const struct message *own_c_message(const struct own_call *call);
 
 /* A handler of a signal may call this. */
 void own_frames_take(struct own_frames *frames);

@@ -25,7 +25,7 @@ static const struct {
     {" rand srand random srandom rand_r drand48 lrand48 srand48 arc4random getrandom ",
      "which does not follow the seed; use lockstep_random()"},
     {" time clock clock_gettime gettimeofday timespec_get sleep usleep nanosleep ",
-     "but the time of a run is simulated; use lockstep_set_timer()"},
+     "but the time of a run is simulated; use lockstep_now() and lockstep_set_timer()"},
     {" malloc calloc realloc free strdup ", "but a node may keep only what is in its struct state; use an array there"},
     {" fopen open read write fread fclose ", "but a node's disk is simulated; use lockstep_store()"},
     {" exit _exit ", "which would end all nodes; use lockstep_require()"},

@@ -5,8 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/address_space.h"
 #include "base/heap_system.h"
 
+enum { MEMORY_MIB = ADDRESS_SPACE_IS_SMALL ? 96 : 512, MEMORY_PERCENT = 30 }; /* of all nodes together */
 enum { STEPS_A_HOOK = 1000, LONG_STRING_SIZE = 1024, BYTES_A_STEP = 64, PLACE_SIZE = OWN_WHY_SIZE / 2 };
 
 /* ---- errors ---- */
@@ -70,7 +72,8 @@ static void describe(const struct own_lua *lua, int status, struct failure *out)
     out->tag = lua->tag != NULL ? lua->tag : is_in_assert(thread) ? "ASSERT" : "CRASH";
     if (status == LUA_ERRMEM)
         snprintf(out->deed, sizeof out->deed,
-                 "needed more than %d MiB of memory; look for an endless loop or recursion", OWN_LUA_MEMORY_MIB);
+                 "needed more than the %zu MiB that all nodes have together; look for an endless loop or recursion",
+                 lua->sandbox.memory_max >> 20);
     else if (lua->tag != NULL)
         snprintf(out->deed, sizeof out->deed, "%s", error);
     else if (lua->sandbox.steps_left == 0)
@@ -152,14 +155,37 @@ static bool resume(struct own_lua *lua, int arguments, int events, struct failur
 
 /* ---- calls ---- */
 
+static void release(struct own_node *node)
+{
+    const struct own_lua *lua = node->own->runtime;
+    if (node->state.size == 0)
+        return;
+    own_lua_close_journal(lua->sandbox.state, own_lua_node(node));
+    luaL_unref(lua->sandbox.state, LUA_REGISTRYINDEX, own_lua_node(node)->state);
+    node->state.size = 0;
+}
+
+static void push_state(lua_State *state, struct own_node *node)
+{
+    if (node->holds != node->wants) {
+        struct own_lua_node fresh = {.numbers = LUA_NOREF, .changes = LUA_NOREF};
+        own_lua_unpack(state, own_shelved(node->wants));
+        own_lua_watch(state);
+        fresh.state = luaL_ref(state, LUA_REGISTRYINDEX);
+        release(node);
+        own_need_room(buffer_append(&node->state, &fresh, sizeof fresh));
+        node->holds = node->wants;
+    }
+    lua_rawgeti(state, LUA_REGISTRYINDEX, node->state.size > 0 ? own_lua_node(node)->state : LUA_NOREF);
+}
+
 static void push_nodes(lua_State *state, const struct own_call *call)
 {
-    const uint8_t *const *nodes = call->input;
     lua_createtable(state, (int)call->node_count, 0);
     for (uint32_t node = 1; node <= call->node_count; node++) {
-        if (nodes[node] == NULL)
+        if (call->nodes[node] == NULL)
             continue;
-        own_lua_unpack(state, nodes[node]);
+        push_state(state, call->nodes[node]);
         lua_rawseti(state, -2, node);
     }
 }
@@ -169,30 +195,37 @@ static void push_arguments(lua_State *state, const struct own_call *call)
 {
     if (call->entry == OWN_MESSAGE) {
         lua_pushinteger(state, call->number);
-        own_lua_push_message(state, call->input);
+        own_lua_push_message(state, call->letter);
     } else if (call->entry == OWN_TIMER) {
         lua_pushstring(state, call->subject);
     } else if (call->entry == OWN_REQUEST) {
         lua_pushstring(state, call->own->request_names[call->number]);
-        lua_pushinteger(state, call->value);
+        if (call->forms[0] == '\0')
+            lua_pushinteger(state, 0);
+        for (int i = 0; call->forms[i] != '\0'; i++)
+            if (call->forms[i] == OWN_FORM_NUMBER)
+                lua_pushinteger(state, strtoll(call->arguments[i], NULL, 10));
+            else
+                lua_pushstring(state, call->arguments[i]);
     }
 }
 
-/* Leaves the new state in `next_state`. */
 static int enter(lua_State *state)
 {
     struct own_lua *lua = own_lua_of(state);
     const struct own_call *call = own_calling();
+    struct own_node *node = call->nodes[call->node];
     if (call->entry >= OWN_CHECK)
         push_nodes(state, call);
     else
-        own_lua_unpack(state, call->member != NULL ? call->member->state : call->input);
+        push_state(state, node);
     lua_rawgeti(state, LUA_REGISTRYINDEX, lua->functions[call->entry]);
     lua_pushvalue(state, 1);
     push_arguments(state, call);
     lua_call(state, lua_gettop(state) - 2, 0);
-    if (call->member != NULL)
-        own_lua_pack(state, 1, lua->next_state, sizeof lua->next_state, "its state");
+    /* Packing also says what is wrong with a state, and names the same thing in every process. */
+    if (call->member != NULL && (!own_lua_settle(state, own_lua_node(node)) || node->explored))
+        own_lua_pack(state, 1, &node->packed, LOCKSTEP_STATE_MAX, "its state");
     return 0;
 }
 
@@ -204,75 +237,56 @@ static int first_line(const struct own_lua *lua, enum own_entry entry)
     return info.linedefined;
 }
 
-/* Runs the call again, and looks at the variables before each line. Returns the line that changes one. */
-static int find_change(struct own_lua *lua, struct failure *failure)
+/* Runs the call again, and looks at the variables before each line, to find the one that changes a variable. What the
+ * first try has stored or answered may lead the second another way; then only the variable is named. */
+static void find_change(struct own_lua *lua, const char *name, struct failure *failure)
 {
     lua->repeating = true;
     lua_pushcfunction(lua->thread, enter);
     (void)resume(lua, 0, LUA_MASKLINE | LUA_MASKRET, failure);
+    own_lua_end_writes(lua->thread, true);
     lua->repeating = false;
-    const char *name = own_lua_changed(lua->thread, true);
+    const char *found = own_lua_changed(lua->thread, true);
     snprintf(
         failure->deed, sizeof failure->deed,
         "changed the variable '%.30s', which is defined outside the handlers, so all nodes would share it; keep it "
         "in self",
-        name != NULL ? name : "");
+        found != NULL ? found : name);
     failure->tag = "MISUSE";
-    return lua->line;
+    failure->line = found != NULL ? lua->line : 0;
 }
 
-static void set_state(struct own_member *member, const uint8_t *packed)
-{
-    memset(member->state, 0, own_lua_packed_size(member->state));
-    memcpy(member->state, packed, own_lua_packed_size(packed));
-}
-
+/* Only a handler that succeeds changes a state. */
 static void run(struct own_call *call)
 {
     struct own_lua *lua = call->own->runtime;
     struct failure failure;
     char place[PLACE_SIZE];
-    uint8_t member[sizeof *call->member];
-    struct effects out;
-    if (call->member != NULL) {
-        memcpy(member, call->member, sizeof member);
-        out = *call->out;
-    }
+    const struct random random = call->member != NULL ? call->member->random : (struct random){0};
+    const struct effects out = call->member != NULL ? *call->out : (struct effects){0};
     lua_pushcfunction(lua->thread, enter);
     bool done = resume(lua, 0, call->entry == OWN_START ? LUA_MASKRET : 0, &failure);
-    if (own_lua_changed(lua->thread, true) != NULL) {
-        if (call->member != NULL) {
-            memcpy(call->member, member, sizeof member);
-            *call->out = out;
-            call->decided = 0;
-        }
-        failure.line = find_change(lua, &failure);
-    } else if (done || call->broken[0] != '\0') {
-        if (done && call->member != NULL)
-            set_state(call->member, lua->next_state);
+    const char *changed = own_lua_changed(lua->thread, true);
+    own_lua_end_writes(lua->thread, !done || changed != NULL || call->member == NULL);
+    if (changed == NULL && (done || call->broken[0] != '\0'))
         return;
+    if (changed != NULL && call->member != NULL) {
+        call->member->random = random;
+        *call->out = out;
     }
+    if (changed != NULL)
+        find_change(lua, changed, &failure);
     write_place(place, call->own->name, failure.line > 0 ? failure.line : first_line(lua, call->entry));
     own_blame(call, failure.tag, place, failure.deed);
 }
 
-static void prepare(struct own_member *member)
-{
-    const struct own_lua *lua = member->own->runtime;
-    set_state(member, lua->first_state);
-}
-
-static size_t state_size(const struct own *own, const uint8_t *state)
-{
-    (void)own;
-    return own_lua_packed_size(state);
-}
-
 /* ---- loading ---- */
 
-/* Arguments: the file's main function, and where the text of its fields goes. */
+/* Arguments: the file's main function, and its path. */
 static int start(lua_State *state)
 {
+    lua_newtable(state);
+    own_lua_of(state)->writes = luaL_ref(state, LUA_REGISTRYINDEX);
     own_lua_open_calls(state);
     own_lua_open_library(state);
     lua_createtable(state, 3, 0); /* of all that the file's code can reach */
@@ -282,7 +296,8 @@ static int start(lua_State *state)
     lua_rawseti(state, -2, 2);
     lua_pushvalue(state, 1);
     lua_call(state, 0, 1);
-    own_lua_declare(state, lua_touserdata(state, 2));
+    if (!own_lua_declare(state, lua_touserdata(state, 2)))
+        return 0;
     lua_rawseti(state, -2, 3);
     own_lua_freeze(state);
     (void)luaL_ref(state, LUA_REGISTRYINDEX);
@@ -291,10 +306,9 @@ static int start(lua_State *state)
 
 bool own_lua_load(struct own *own, const char *path)
 {
-    static const struct own_language language = {
-        .first_index = 1, .prepare = prepare, .state_size = state_size, .run = run, .leave = leave};
-    const size_t memory_max = (size_t)OWN_LUA_MEMORY_MIB << 20;
-    char fields[OWN_LUA_TEXT_SIZE], place[PLACE_SIZE];
+    static const struct own_language language = {.first_index = 1, .release = release, .run = run, .leave = leave};
+    const size_t memory_max = address_space_share((size_t)MEMORY_MIB << 20, MEMORY_PERCENT);
+    char place[PLACE_SIZE];
     struct failure failure;
     struct own_lua *lua = own->runtime = calloc(1, sizeof *lua);
     struct heap *heap = lua != NULL ? heap_create_sparse(memory_max + SCENARIO_LUA_SLACK) : NULL;
@@ -312,9 +326,9 @@ bool own_lua_load(struct own *own, const char *path)
     lua_pushcfunction(lua->thread, start);
     if (!scenario_lua_load(&lua->sandbox, lua->thread, path, own->why, sizeof own->why))
         return false;
-    lua_pushlightuserdata(lua->thread, fields);
+    lua_pushlightuserdata(lua->thread, (void *)(uintptr_t)path);
     if (resume(lua, 2, 0, &failure))
-        return own_declare(own, fields, path);
+        return own->why[0] == '\0' && own_declare(own, path);
     write_place(place, path, failure.line);
     return own_refuse(own->why, place, "it %s", failure.deed);
 }

@@ -30,12 +30,14 @@ static int integer_at(lua_State *state, int index, const char *what)
     lua_Integer integer = type == LUA_TNUMBER ? lua_tointegerx(state, index, &whole) : 0;
     if (whole && integer >= INT_MIN && integer <= INT_MAX)
         return (int)integer;
-    const char *advice = whole                   ? " of 32 bits"
-                         : type == LUA_TNUMBER   ? "; // divides without a fraction"
-                         : type == LUA_TFUNCTION ? "; add () to call it"
-                         : type == LUA_TBOOLEAN && strcmp(called(state), "send") == 0
-                             ? "; in .messages, a boolean field ends with ?"
-                             : "";
+    const char *advice = whole                                ? " of 32 bits"
+                         : type == LUA_TNUMBER                ? "; // divides without a fraction"
+                         : type == LUA_TFUNCTION              ? "; add () to call it"
+                         : strcmp(called(state), "send") != 0 ? ""
+                         : type == LUA_TBOOLEAN               ? "; in .messages, a boolean field ends with ?"
+                         : type == LUA_TSTRING                ? "; in .messages, a field for a string ends with $"
+                         : type == LUA_TTABLE                 ? "; in .messages, a field for any value ends with *"
+                                                              : "";
     own_lua_misuse(state, "gave lockstep.%s() %.40s as %s, which must be a whole number%s", called(state),
                    shown(state, index), what, advice);
 }
@@ -46,13 +48,13 @@ static int value_at(lua_State *state, int index)
     return lua_isboolean(state, index) ? lua_toboolean(state, index) : integer_at(state, index, "the value");
 }
 
-/* The number of the entry whose first word is the argument. */
+/* The number of the entry that the argument names. */
 static int name_at(lua_State *state, int index, const char *const *list, int count, const char *what)
 {
     size_t size = 0;
     const char *name = lua_type(state, index) == LUA_TSTRING ? lua_tolstring(state, index, &size) : NULL;
     for (int i = 0; name != NULL && i < count && list[i] != NULL; i++)
-        if (strcspn(list[i], " ") == size && memcmp(list[i], name, size) == 0)
+        if (strlen(list[i]) == size && memcmp(list[i], name, size) == 0)
             return i;
     own_lua_misuse(state, "gave lockstep.%s() %.40s, which is no name in .%s", called(state), shown(state, index),
                    what);
@@ -79,47 +81,61 @@ static const char *formatted(lua_State *state, int first)
 
 /* ---- messages ---- */
 
-static bool carries(const struct own_lua *lua, int type, const char *name)
+static bool carries(const struct own_message *message, const char *name)
 {
-    for (int i = 0; i < lua->field_count; i++)
-        if ((lua->carried[type] >> i & 1) != 0 && strcmp(lua->fields[i].name, name) == 0)
+    for (int i = 0; i < message->field_count; i++)
+        if (strcmp(message->fields[i].name, name) == 0)
             return true;
     return false;
 }
 
+/* NULL if the value at that index is no message's name. */
+static const struct own_message *message_at(lua_State *state, int index)
+{
+    const struct own *own = own_lua_of(state)->own;
+    for (uint32_t i = 0; lua_type(state, index) == LUA_TSTRING && i < own->protocol.messages.count; i++)
+        if (strcmp(own->messages[i].name, lua_tostring(state, index)) == 0)
+            return &own->messages[i];
+    return NULL;
+}
+
+/* A field for any value may be nil. */
 static int refuse_field(lua_State *state)
 {
     lua_pushliteral(state, "type");
     lua_rawget(state, 1);
+    const struct own_message *message = message_at(state, -1);
+    if (message != NULL && lua_type(state, 2) == LUA_TSTRING && carries(message, lua_tostring(state, 2)))
+        return 0;
     const char *type = shown(state, -1);
     own_lua_misuse(state, "read the field %.40s of a message %.40s, but .messages does not list that field for it",
                    shown(state, 2), type);
 }
 
-static void push_number(lua_State *state, const struct own_lua_field *field, int number)
+static void push_number(lua_State *state, const struct own_field *field, int64_t number)
 {
-    if (field->boolean)
-        lua_pushboolean(state, number);
+    if (field->kind == OWN_BOOLEAN)
+        lua_pushboolean(state, number != 0);
     else
-        lua_pushinteger(state, number);
+        lua_pushinteger(state, (int)number);
 }
 
-void own_lua_push_message(lua_State *state, const int *numbers)
+void own_lua_push_message(lua_State *state, const struct own_letter *letter)
 {
-    const struct own_lua *lua = own_lua_of(state);
-    lua_createtable(state, 0, 4);
-    lua_pushstring(state, lua->own->messages[numbers[0]].name);
+    const struct own_message *message = letter->message;
+    lua_createtable(state, 0, 1 + message->field_count);
+    lua_pushstring(state, message->name);
     lua_setfield(state, -2, "type");
-    for (int i = 0; i < lua->field_count; i++) {
-        const struct own_lua_field *field = &lua->fields[i];
-        if ((lua->carried[numbers[0]] >> i & 1) == 0)
-            continue;
-        if (field->length == 0)
-            push_number(state, field, numbers[1 + field->place]);
+    for (int i = 0; i < message->field_count; i++) {
+        const struct own_field *field = &message->fields[i];
+        if (own_is_bulky(field))
+            own_lua_unpack(state, letter->values[i]);
+        else if (field->length == 0)
+            push_number(state, field, letter->numbers[field->first]);
         else
             lua_createtable(state, field->length, 0);
         for (int at = 0; at < field->length; at++) {
-            push_number(state, field, numbers[1 + field->place + at]);
+            push_number(state, field, letter->numbers[field->first + at]);
             lua_rawseti(state, -2, at + 1);
         }
         lua_setfield(state, -2, field->name);
@@ -128,10 +144,10 @@ void own_lua_push_message(lua_State *state, const int *numbers)
 }
 
 /* Takes it off the stack. What is left out is 0 or false. */
-static int take_number(lua_State *state, const struct own_lua_field *field)
+static int take_number(lua_State *state, const struct own_field *field)
 {
     int number = lua_toboolean(state, -1);
-    if (!lua_isnil(state, -1) && !field->boolean)
+    if (!lua_isnil(state, -1) && field->kind == OWN_NUMBER)
         number = integer_at(state, -1, field->name);
     else if (!lua_isnil(state, -1) && !lua_isboolean(state, -1))
         own_lua_misuse(state, "gave lockstep.send() %.40s as %s, which must be true or false", shown(state, -1),
@@ -141,7 +157,7 @@ static int take_number(lua_State *state, const struct own_lua_field *field)
 }
 
 /* Takes it off the stack. */
-static void take_array(lua_State *state, const struct own_lua_field *field, int *numbers)
+static void take_array(lua_State *state, const struct own_field *field, int64_t *numbers)
 {
     bool fits = lua_istable(state, -1);
     if (fits) {
@@ -160,51 +176,71 @@ static void take_array(lua_State *state, const struct own_lua_field *field, int 
     lua_pop(state, 1);
 }
 
-/* From the table at the top. */
-static void take_fields(lua_State *state, int *numbers)
+/* Takes it off the stack. */
+static struct span take_bulky(lua_State *state, const struct own_field *field)
 {
-    const struct own_lua *lua = own_lua_of(state);
+    struct own_node *node = own_acting("lockstep_send")->node;
+    if (field->kind == OWN_STRING && lua_isnil(state, -1)) {
+        lua_pop(state, 1);
+        lua_pushliteral(state, "");
+    }
+    if (field->kind == OWN_STRING && lua_type(state, -1) != LUA_TSTRING)
+        own_lua_misuse(state, "gave lockstep.send() %.40s as %s, which must be a string", shown(state, -1),
+                       field->name);
+    struct span value = own_lua_pack(state, -1, &node->packed, LOCKSTEP_MESSAGE_MAX, "a message");
+    lua_pop(state, 1);
+    return own_lend_copy(node, value);
+}
+
+/* From the table at the top. */
+static void take_fields(lua_State *state, struct own_letter *letter)
+{
+    const struct own_message *message = letter->message;
     const char *stray = NULL; /* the first in the alphabet, since the table is in no fixed order */
     for (lua_pushnil(state); lua_next(state, -2) != 0; lua_pop(state, 1)) {
         const char *name = lua_type(state, -2) == LUA_TSTRING ? lua_tostring(state, -2) : "";
-        if (strcmp(name, "type") != 0 && !carries(lua, numbers[0], name) && (stray == NULL || strcmp(name, stray) < 0))
+        if (strcmp(name, "type") != 0 && !carries(message, name) && (stray == NULL || strcmp(name, stray) < 0))
             stray = name;
     }
     if (stray != NULL && stray[0] == '\0')
         own_lua_misuse(state, "must give lockstep.send() the fields by name, as in { value = 7 }");
     if (stray != NULL)
-        own_lua_misuse(state, "sent %s with '%.40s', but .messages does not list that field for it",
-                       lua->own->messages[numbers[0]].name, stray);
-    for (int i = 0; i < lua->field_count; i++) {
-        const struct own_lua_field *field = &lua->fields[i];
-        if ((lua->carried[numbers[0]] >> i & 1) == 0)
-            continue;
+        own_lua_misuse(state, "sent %s with '%.40s', but .messages does not list that field for it", message->name,
+                       stray);
+    for (int i = 0; i < message->field_count; i++) {
+        const struct own_field *field = &message->fields[i];
+        int64_t *numbers = letter->numbers + field->first;
         lua_pushstring(state, field->name);
-        if (lua_rawget(state, -2) != LUA_TNIL && field->length > 0)
-            take_array(state, field, numbers + 1 + field->place);
+        bool given = lua_rawget(state, -2) != LUA_TNIL;
+        if (own_is_bulky(field))
+            letter->values[i] = take_bulky(state, field);
+        else if (given && field->length > 0)
+            take_array(state, field, numbers);
         else
-            numbers[1 + field->place] = take_number(state, field);
+            *numbers = take_number(state, field);
     }
 }
 
 /* send(to, "VOTE", { round = 7 }), or send(to, message) with the type in the table. */
 static int call_send(lua_State *state)
 {
-    int numbers[1 + LOCKSTEP_FIELDS_MAX] = {0}, to = integer_at(state, 1, "the receiver");
+    int to = integer_at(state, 1, "the receiver");
     lua_settop(state, 3);
     if (lua_istable(state, 2)) {
         lua_copy(state, 2, 3);
         lua_getfield(state, 3, "type");
         lua_replace(state, 2);
     }
-    numbers[0] = name_at(state, 2, own_lua_of(state)->code.messages, OWN_COUNT(messages), "messages");
-    if (!lua_isnil(state, 3) && !lua_istable(state, 3))
+    struct own_letter letter = {.message = message_at(state, 2)};
+    if (letter.message == NULL)
+        own_lua_misuse(state, "gave lockstep.send() %.40s, which is no name in .messages", shown(state, 2));
+    if (lua_isnil(state, 3))
+        lua_newtable(state);
+    if (!lua_istable(state, -1))
         own_lua_misuse(state, "must give lockstep.send() the fields by name, as in { value = 7 }");
-    if (lua_istable(state, 3)) {
-        own_lua_thaw(state, 3);
-        take_fields(state, numbers);
-    }
-    lockstep_send_message(to, (const void *)numbers);
+    own_lua_thaw(state, -1);
+    take_fields(state, &letter);
+    own_send(to, &letter);
     return 0;
 }
 
@@ -243,32 +279,45 @@ static int call_random(lua_State *state)
     return 1;
 }
 
-static int call_store(lua_State *state)
+static int call_now(lua_State *state)
 {
-    uint8_t bytes[LOCKSTEP_STABLE_MAX];
-    if (lua_gettop(state) != 1)
-        own_lua_misuse(state, "must give lockstep.store() one value, which replaces all that was stored; use a table");
-    lockstep_store(bytes, own_lua_pack(state, 1, bytes, sizeof bytes, "its stable storage"));
-    return 0;
+    lua_pushinteger(state, lockstep_now());
+    return 1;
 }
 
-static int call_load(lua_State *state)
+static int call_request(lua_State *state)
 {
-    uint8_t bytes[LOCKSTEP_STABLE_MAX];
-    const struct own_member *member = own_calling()->member;
-    if (lua_gettop(state) != 0)
-        own_lua_misuse(state, "gave lockstep.load() an argument, but it returns what was stored, or nil");
-    if (lockstep_load(bytes, member != NULL ? member->stable_size : 0))
-        own_lua_unpack(state, bytes);
-    else
-        lua_pushnil(state);
+    lua_pushinteger(state, lockstep_request());
     return 1;
+}
+
+static int answer_with(lua_State *state, int request, int index)
+{
+    size_t size = 0;
+    if (lua_istable(state, index))
+        own_lua_misuse(state, "gave lockstep.%s() a table, but an answer is a whole number, a string or nil",
+                       called(state));
+    if (lua_isinteger(state, index)) {
+        own_answer_number(request, lua_tointeger(state, index));
+    } else if (lua_isnil(state, index) || lua_type(state, index) == LUA_TSTRING) {
+        const char *text = lua_tolstring(state, index, &size);
+        own_answer_text(request, span_of(text, size));
+    } else {
+        own_answer_number(request, value_at(state, index));
+    }
+    return 0;
 }
 
 static int call_answer(lua_State *state)
 {
-    lockstep_answer(value_at(state, 1));
-    return 0;
+    if (lua_gettop(state) > 1)
+        own_lua_misuse(state, "gave lockstep.answer() more than one value; lockstep.answer_to() takes a request's id");
+    return answer_with(state, own_served("lockstep_answer"), 1);
+}
+
+static int call_answer_to(lua_State *state)
+{
+    return answer_with(state, integer_at(state, 1, "the request's id"), 2);
 }
 
 static int call_require(lua_State *state)
@@ -282,7 +331,11 @@ static int call_require(lua_State *state)
 static int call_decide(lua_State *state)
 {
     int about = integer_at(state, 1, "the subject");
-    lockstep_decide(about, value_at(state, 2));
+    struct buffer *packed = &own_acting("lockstep_decide")->node->packed;
+    if (lua_istable(state, 2) || lua_type(state, 2) == LUA_TSTRING)
+        own_decide_packed(about, own_lua_pack(state, 2, packed, LOCKSTEP_MESSAGE_MAX, "a decision"));
+    else
+        lockstep_decide(about, value_at(state, 2));
     return 0;
 }
 
@@ -308,9 +361,10 @@ static int call_note(lua_State *state)
 static const luaL_Reg calls[] = {
     {"self", call_self},       {"nodes", call_nodes},         {"send", call_send},
     {"random", call_random},   {"set_timer", call_set_timer}, {"cancel_timer", call_cancel_timer},
-    {"store", call_store},     {"load", call_load},           {"answer", call_answer},
+    {"store", own_lua_store},  {"load", own_lua_load_stored}, {"answer", call_answer},
     {"require", call_require}, {"decide", call_decide},       {"broken", call_broken},
-    {"print", call_print},     {"note", call_note},
+    {"print", call_print},     {"note", call_note},           {"now", call_now},
+    {"request", call_request}, {"answer_to", call_answer_to},
 };
 
 /* Upvalues: the function's name, and the function. */

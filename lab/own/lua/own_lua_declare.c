@@ -7,8 +7,8 @@
 /* Every key must be known, or a handler with a misspelt name would never be called. */
 static void check_keys(lua_State *state, int table)
 {
-    static const char known[] = " state messages requests timers rules faults dead falls_silent on_start on_message "
-                                "on_timer on_request print check check_end ";
+    static const char known[] = " state messages requests timers rules faults dead falls_silent concurrent on_start "
+                                "on_message on_timer on_request print check check_end ";
     const char *stray = NULL; /* the first in the alphabet, since the table is in no fixed order */
     for (lua_pushnil(state); lua_next(state, table) != 0; lua_settop(state, table + 1)) {
         const char *name = lua_type(state, -2) == LUA_TSTRING ? lua_tostring(state, -2) : "[]";
@@ -50,8 +50,8 @@ static void take_list(lua_State *state, int table, const char *name, const char 
     lua_pop(state, 1);
 }
 
-/* Reads "round", "yes?" or "clock[4]". */
-static bool read_field(const char **text, struct own_lua_field *field)
+/* Reads "round", "yes?", "clock[4]", "key$" or "entries*". */
+static bool read_field(const char **text, struct own_field *field)
 {
     size_t length = strspn(*text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_");
     if (length == 0 || length >= OWN_NAME_SIZE)
@@ -66,82 +66,49 @@ static bool read_field(const char **text, struct own_lua_field *field)
         field->length = (int)count;
         *text = end + 1;
     }
-    field->boolean = **text == '?';
-    *text += field->boolean;
-    return strchr(" ,", **text) != NULL && strcmp(field->name, "type") != 0;
+    field->kind = **text == '?' ? OWN_BOOLEAN : **text == '$' ? OWN_STRING : **text == '*' ? OWN_ANY : OWN_NUMBER;
+    *text += field->kind != OWN_NUMBER;
+    return strchr(" ,", **text) != NULL && strcmp(field->name, "type") != 0 &&
+           (field->length == 0 || !own_is_bulky(field));
 }
 
-/* Returns its index. Messages that name the same field share it. */
-static int add_field(lua_State *state, struct own_lua_field field)
+static bool take_message(lua_State *state, int number, const char *path)
 {
-    struct own_lua *lua = own_lua_of(state);
-    for (int i = 0; i < lua->field_count; i++) {
-        const struct own_lua_field *other = &lua->fields[i];
-        field.place += other->length > 0 ? other->length : 1;
-        if (strcmp(other->name, field.name) != 0)
-            continue;
-        if (other->boolean != field.boolean || other->length != field.length)
-            own_lua_misuse(state, "declares the field '%s' in two ways in .messages", field.name);
-        return i;
-    }
-    if (field.place + (field.length > 0 ? field.length : 1) > LOCKSTEP_FIELDS_MAX)
-        own_lua_misuse(state, "has too many fields in .messages: with '%s' they hold more than %d numbers", field.name,
-                       LOCKSTEP_FIELDS_MAX);
-    lua->fields[lua->field_count] = field;
-    return lua->field_count++;
-}
-
-static void take_message(lua_State *state, int number)
-{
-    struct own_lua *lua = own_lua_of(state);
-    const char *given = lua->code.messages[number], *rest = given + strspn(given, " ");
-    struct text text = text_begin(lua->messages[number], sizeof lua->messages[number]);
-    size_t length = strcspn(rest, " ,");
-    text_add(&text, lua_pushlstring(state, rest, length));
-    lua_pop(state, 1);
-    for (rest += length; *(rest += strspn(rest, " ,")) != '\0';) {
-        struct own_lua_field field = {0};
-        bool read = read_field(&rest, &field);
-        uint32_t bit = read ? UINT32_C(1) << add_field(state, field) : 0;
-        if (!read || (lua->carried[number] & bit) != 0)
+    struct own *own = own_lua_of(state)->own;
+    const char *given = own->code->messages[number], *rest = given;
+    own_declare_message(own, number, &rest);
+    while (*(rest += strspn(rest, " ,")) != '\0') {
+        struct own_field field = {0};
+        if (!read_field(&rest, &field))
             own_lua_misuse(state,
-                           "has \"%.60s\" in .messages; name each field once, and none `type`, as in "
-                           "\"VOTE round yes? clock[4]\"",
+                           "has \"%.60s\" in .messages; write fields as in \"VOTE round yes? clock[4] text$ "
+                           "anything*\", and call none `type`",
                            given);
-        lua->carried[number] |= bit;
-        text_add(&text, " ");
-        text_add(&text, field.name);
+        if (!own_declare_field(own, field, path))
+            return false;
     }
-    lua->code.messages[number] = lua->messages[number];
+    return true;
 }
 
-static void take_messages(lua_State *state, int table, char fields[OWN_LUA_TEXT_SIZE])
-{
-    struct own_lua *lua = own_lua_of(state);
-    struct text text = text_begin(fields, OWN_LUA_TEXT_SIZE);
-    take_list(state, table, "messages", lua->code.messages, OWN_COUNT(messages));
-    for (int number = 0; number < OWN_COUNT(messages) && lua->code.messages[number] != NULL; number++)
-        take_message(state, number);
-    for (const struct own_lua_field *at = lua->fields; at < lua->fields + lua->field_count; at++) {
-        text_add(&text, lua_pushfstring(state, at->length > 0 ? "%s[%d]," : "%s,", at->name, at->length));
-        lua_pop(state, 1);
-    }
-}
-
-void own_lua_declare(lua_State *state, char fields[OWN_LUA_TEXT_SIZE])
+bool own_lua_declare(lua_State *state, const char *path)
 {
     struct own_lua *lua = own_lua_of(state);
     struct lockstep_protocol *code = &lua->code;
     int table = lua_gettop(state);
+    luaL_checkstack(state, LUA_MINSTACK, NULL);
     if (!lua_istable(state, table))
         own_lua_misuse(state, "must end with `return protocol`; `lockstep new protocol NAME.lua` writes an example");
     check_keys(state, table);
-    take_messages(state, table, fields);
+    take_list(state, table, "messages", code->messages, OWN_COUNT(messages));
+    for (int number = 0; number < OWN_COUNT(messages) && code->messages[number] != NULL; number++)
+        if (!take_message(state, number, path))
+            return false;
     take_list(state, table, "requests", code->requests, OWN_COUNT(requests));
     take_list(state, table, "timers", code->timers, OWN_COUNT(timers));
     take_list(state, table, "rules", code->rules, OWN_COUNT(rules));
     code->faults = has(state, table, "faults", LUA_TSTRING) ? lua_tostring(state, -1) : NULL;
     code->falls_silent = has(state, table, "falls_silent", LUA_TBOOLEAN) && lua_toboolean(state, -1);
+    code->concurrent = has(state, table, "concurrent", LUA_TBOOLEAN) && lua_toboolean(state, -1);
     if (has(state, table, "dead", LUA_TNUMBER)) {
         lua_Integer dead = lua_isinteger(state, -1) ? lua_tointeger(state, -1) : -1;
         if (dead < 0 || dead >= LOCKSTEP_NODES_MAX)
@@ -150,11 +117,13 @@ void own_lua_declare(lua_State *state, char fields[OWN_LUA_TEXT_SIZE])
     }
     if (!has(state, table, "state", LUA_TTABLE))
         lua_newtable(state);
-    code->state_size = sizeof lua->first_state;
-    own_lua_pack(state, -1, lua->first_state, sizeof lua->first_state, "its state");
+    buffer_init(&lua->first_state, own_heap());
+    lua->own->first_state = own_lua_pack(state, -1, &lua->first_state, LOCKSTEP_STATE_MAX, "its state");
+    code->state_size = lua->first_state.size;
     for (int entry = 0; entry < OWN_ENTRY_COUNT; entry++) {
         lua->own->has[entry] = has(state, table, own_entry_names[entry], LUA_TFUNCTION);
         lua->functions[entry] = luaL_ref(state, LUA_REGISTRYINDEX);
     }
     lua_settop(state, table);
+    return true;
 }

@@ -8,7 +8,6 @@
 #include "lab/own/lua/own_lua.h"
 
 enum { FUNCTION = 1, NUMBER, VALUE, ROW = VALUE }; /* a row of the list of variables */
-enum { CONTENTS = 1 };                             /* the key in a read-only table's metatable */
 
 static int refuse_assignment(lua_State *state)
 {
@@ -27,7 +26,7 @@ void own_lua_thaw(lua_State *state, int index)
     index = lua_absindex(state, index);
     if (!lua_getmetatable(state, index))
         return;
-    if (lua_rawgeti(state, -1, CONTENTS) == LUA_TTABLE)
+    if (lua_rawgeti(state, -1, OWN_LUA_CONTENTS) == LUA_TTABLE)
         lua_copy(state, -1, index);
     lua_pop(state, 2);
 }
@@ -94,7 +93,7 @@ static void freeze_table(lua_State *state, struct walk *walk)
     lua_pushvalue(state, contents);
     lua_setfield(state, -2, "__index");
     lua_pushvalue(state, contents);
-    lua_rawseti(state, -2, CONTENTS);
+    lua_rawseti(state, -2, OWN_LUA_CONTENTS);
     lua_setmetatable(state, table);
 }
 

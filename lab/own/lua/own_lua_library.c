@@ -10,7 +10,7 @@ static const struct {
     const char *names, *advice;
 } instead[] = {
     {" math.random math.randomseed ", "which does not follow the seed; use lockstep.random()"},
-    {" os ", "but the time of a run is simulated; use lockstep.set_timer()"},
+    {" os ", "but the time of a run is simulated; use lockstep.now() and lockstep.set_timer()"},
     {" io ", "but a node's disk is simulated; use lockstep.store(), or print() for debugging"},
     {" require dofile load loadfile ", "but a protocol is one file, and `lockstep` is there already"},
     {" scenario group ",
@@ -47,11 +47,12 @@ static void make_strict(lua_State *state, const char *prefix)
     lua_pop(state, 1);
 }
 
-/* Upvalues: the sandbox's iterator and its table, which must stay out of reach if it holds read-only contents. */
+/* Upvalues: the sandbox's iterator, and the table. That may come to be watched while it is walked. */
 static int next_pair(lua_State *state)
 {
     lua_pushvalue(state, lua_upvalueindex(1));
     lua_pushvalue(state, lua_upvalueindex(2));
+    own_lua_thaw(state, -1);
     lua_call(state, 1, 2);
     return 2;
 }
@@ -60,10 +61,11 @@ static int next_pair(lua_State *state)
 static int pairs(lua_State *state)
 {
     luaL_checktype(state, 1, LUA_TTABLE);
-    own_lua_thaw(state, 1);
     lua_pushvalue(state, lua_upvalueindex(1));
     lua_pushvalue(state, 1);
-    lua_call(state, 1, 2);
+    own_lua_thaw(state, -1);
+    lua_call(state, 1, 1);
+    lua_pushvalue(state, 1);
     lua_pushcclosure(state, next_pair, 2);
     return 1;
 }
@@ -91,38 +93,52 @@ static int next(lua_State *state)
     return 2;
 }
 
-/* Does the value at index 3 go before the one at the top? */
+/* Does the value at the top go before the one below it? */
 static bool goes_before(lua_State *state)
 {
     scenario_lua_spend(state, 1);
     if (lua_isnil(state, 2))
-        return lua_compare(state, 3, -1, LUA_OPLT);
+        return lua_compare(state, -1, -2, LUA_OPLT);
     lua_pushvalue(state, 2);
-    lua_pushvalue(state, 3);
-    lua_pushvalue(state, -3);
+    lua_pushvalue(state, -2);
+    lua_pushvalue(state, -4);
     lua_call(state, 2, 1);
     bool before = lua_toboolean(state, -1);
     lua_pop(state, 1);
     return before;
 }
 
-/* By insertion, which is stable. Lua's own draws its pivots from the clock. */
+/* Sorts the values from `first` to before `end`. The table at index 3 takes the first half while both are merged. */
+static void merge_sort(lua_State *state, lua_Integer first, lua_Integer end)
+{
+    lua_Integer half = (end - first) / 2, right = first + half;
+    if (half == 0)
+        return;
+    merge_sort(state, first, right);
+    merge_sort(state, right, end);
+    for (lua_Integer i = 0; i < half; i++) {
+        lua_geti(state, 1, first + i);
+        lua_rawseti(state, 3, i + 1);
+    }
+    for (lua_Integer left = 1; left <= half; lua_settop(state, 3)) {
+        lua_rawgeti(state, 3, left);
+        if (right < end && (lua_geti(state, 1, right), goes_before(state))) {
+            right++;
+        } else {
+            lua_settop(state, 4);
+            left++;
+        }
+        lua_seti(state, 1, first++);
+    }
+}
+
+/* By merging, which is stable. Lua's own draws its pivots from the clock. */
 static int sort(lua_State *state)
 {
     luaL_checktype(state, 1, LUA_TTABLE);
-    for (lua_Integer i = 2, length = luaL_len(state, 1); i <= length; i++) {
-        lua_Integer at = i;
-        lua_settop(state, 2);
-        lua_geti(state, 1, i);
-        for (; at > 1; at--) {
-            lua_geti(state, 1, at - 1);
-            if (!goes_before(state))
-                break;
-            lua_seti(state, 1, at);
-        }
-        lua_settop(state, 3);
-        lua_seti(state, 1, at);
-    }
+    lua_settop(state, 2);
+    lua_newtable(state);
+    merge_sort(state, 1, luaL_len(state, 1) + 1);
     return 0;
 }
 

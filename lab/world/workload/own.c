@@ -6,12 +6,12 @@
  * consists of items of a plan, and so shrinks like any run. After half of the bursts nobody asks any more.
  *
  * Faults hide each other: a message that is lost cannot come late. So two of the three kinds of burst have few. */
-#include <stdio.h>
-
 #include "base/time.h"
+#include "contract/text.h"
+#include "lab/world/workload/own.h"
 #include "lab/world/workload/workload.h"
 
-enum { VALUES = 5, BURST_REQUESTS_MAX = 12 };
+enum { VALUES = 5, KEYS = 3, BURST_REQUESTS_MAX = 12 };
 enum style { STEADY, BURST_THEN_STEADY, BURST_ALONE };
 
 struct burst {
@@ -31,10 +31,22 @@ static uint64_t count_commands(const struct world *world)
     return count;
 }
 
-static void write_request(const struct world *world, uint64_t kind, uint64_t value, char text[WORKLOAD_TEXT_SIZE])
+/* `value` is the first argument, if that is a number. A string is new, since it has the client and its count. */
+static void write_request(const struct world *world, struct client *client, struct random *random, uint64_t kind,
+                          uint64_t value, char line[WORKLOAD_TEXT_SIZE])
 {
-    const struct service_command *command = &world->options.service->commands[kind];
-    snprintf(text, WORKLOAD_TEXT_SIZE, command->arguments > 0 ? "%s %u" : "%s", command->name, (unsigned)value);
+    const struct own_commands *commands = (const void *)world->options.service->commands;
+    struct text text = text_begin(line, WORKLOAD_TEXT_SIZE);
+    text_add(&text, commands->list[kind].name);
+    for (const char *first = commands->forms[kind], *form = first; *form != '\0'; form++) {
+        text_add(&text, *form == OWN_FORM_STRING ? " v" : " ");
+        if (*form == OWN_FORM_NUMBER)
+            text_add_u64(&text, form == first ? value : 1 + random_below(random, VALUES));
+        else if (*form == OWN_FORM_KEY)
+            text_add_bytes(&text, &(char){(char)('a' + random_below(random, KEYS))}, 1);
+        else
+            text_add_u64(&text, client->value_number++ * world->client_count + client->number + 1);
+    }
 }
 
 /* ---- a burst ---- */
@@ -64,7 +76,8 @@ static void ask_together(struct burst *burst, uint32_t count, int64_t within_ns)
     for (uint32_t i = 0; i < count; i++) {
         char text[WORKLOAD_TEXT_SIZE];
         uint64_t kind = i < kinds ? (first_kind + i) % kinds : below(burst, kinds);
-        write_request(world, kind, 1 + (first_value + i) % VALUES, text);
+        write_request(world, &world->clients[i % world->client_count], burst->random, kind,
+                      1 + (first_value + i) % VALUES, text);
         burst->asked_ns[i] = world->now_ns + 10 * NS_PER_MS + random_between(burst->random, 0, within_ns);
         struct plan_item item = {.kind = PLAN_REQUEST, .at_ns = burst->asked_ns[i], .client = i % world->client_count};
         bool to_first = i < kinds && kinds > 1 && below(burst, 4) != 0;
@@ -225,11 +238,13 @@ static void ask_any(struct world *world, struct client *client, uint32_t node, b
     if (style == STEADY || (style == BURST_THEN_STEADY && world->healed)) {
         char text[WORKLOAD_TEXT_SIZE];
         uint64_t kind = random_below(&client->random, kinds);
-        write_request(world, kind, 1 + random_below(&client->random, VALUES), text);
+        write_request(world, client, &client->random, kind, 1 + random_below(&client->random, VALUES), text);
         workload_say(world, client, node, text);
     } else if (client->number == 0 && client->acts == 1 && !world->healed) {
         draw_burst(world, &client->random);
     }
 }
 
-const struct workload own_workload = {.service = "own", .connects_at_once = true, .ask_raw = ask_any};
+/* There is room for the largest message and for three times the largest storage (include/lockstep_protocol.h). */
+const struct workload own_workload = {
+    .service = "own", .connects_at_once = true, .message_mib = 4, .log_mib = 24, .ask_raw = ask_any};

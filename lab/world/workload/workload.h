@@ -63,6 +63,7 @@ struct workload {
     uint32_t latency_factor; /* slows the network down, for a service that is never idle; 0 means 1 */
     /* Nodes boot together, and connect before their first step, so only faults lose what they send at their start. */
     bool connects_at_once;
+    uint8_t message_mib, log_mib; /* that nodes take, in place of the simulator's small bounds; 0: those stay */
 
     /* Makes the client's next requests to `node` with workload_say. Clients that speak RESP use `ask`, which returns
      * false if it has asked nothing. The others use `ask_raw`, which may ignore the wish for a read. */
