@@ -103,6 +103,15 @@ for (const protocol of protocols) {
   });
 }
 
+// Strings and tables in messages, and storage that is written in changes.
+for (const name of ["raft.lua", "changes.lua"]) {
+  const command = ["sim", name, "--nodes", "3", "--seeds", "7..8", "--time", "5s", "--hash"];
+  check(command.join(" "), { files: { [name]: read(`${source}/tests/own/${name}`) }, command }, (ours) => {
+    assert.notEqual(hashesIn(ours.printed), "", ours.failure ?? ours.printed);
+    same("a hash", hashesIn(ours.printed), hashesIn(native(command, `${source}/tests/own`).stdout));
+  });
+}
+
 // ---- the bound of memory ----
 
 const tooMany = { "large.lua": 'group { protocol = "virtual-synchrony", nodes = 32 }\nwait "1s"\n' };
