@@ -56,25 +56,25 @@ class Project(Student):
         for name, (stage, pattern, _) in MISTAKES.items():
             with self.subTest(name):
                 (self.folder / "raft.py").write_text(mistaken((SOLUTIONS / "raft.py").read_text(), name))
-                verdict = self.sim(1, f"\nwrong: .*({pattern})", "raft.py", "--stage", str(stage), "--diagram", "why.svg")
+                verdict = self.sim(1, f"\nwrong: .*({pattern})", "raft.py", f"--stage={stage}", "--diagram=why.svg")
                 words = re.search(r"\nwrong: (.{20})", verdict).group(1)
                 self.assertIn(words, html.unescape((self.folder / "why.svg").read_text()))
 
     def test_a_seed_that_passes_does_not_hide_a_situation(self):
         text = (SOLUTIONS / "raft.lua").read_text()
-        (self.folder / "raft.lua").write_text(text.replace("2 * self.votes <= #self.nodes", "2 * self.votes < #self.nodes"))
+        (self.folder / "raft.lua").write_text(text.replace("self.votes <= #self.nodes", "self.votes < #self.nodes"))
         self.sim(1, "with the votes of 2 of 4", "raft.lua", "--stage", "1", "--seed", "1")
 
     def test_a_kit_that_outlives_its_crash_gains_nothing(self):
         kit = self.folder / "lockstep_kit.py"
         kit.write_text(kit.read_text().replace("os._exit(99)", 'self.__emit(["kit", "forks"]); continue'))
         text = mistaken((SOLUTIONS / "raft.py").read_text(), "vote-not-stored")
-        (self.folder / "raft.py").write_text(text.replace('self.load("vote")', 'self.load("term") and getattr(self, "vote", None)'))
+        (self.folder / "raft.py").write_text(text.replace('self.load("vote")', 'getattr(self, "vote", None)'))
         self.sim(1, "votes twice.*has crashed", "raft.py", "--stage", "3")
 
     def test_a_random_failure_shrinks(self):
         text = (SOLUTIONS / "raft.lua").read_text()
-        (self.folder / "raft.lua").write_text(text.replace(" and request.number > (self.numbers[request.client] or 0)", ""))
+        (self.folder / "raft.lua").write_text(text.replace("(self.numbers[request.client] or 0)", "0"))
         self.sim(1, "has been shrunk.*executed twice", "raft.lua", "--seed", "3", "--shrink", "short.lua")
         self.assertLess(len((self.folder / "short.lua").read_text().splitlines()), 20)
 

@@ -13,7 +13,7 @@ SOURCE = Path(__file__).resolve().parent.parent
 PROGRAM = os.environ.get("LOCKSTEP_PROGRAM") or SOURCE / "build-dev/lockstep"
 SET = ["-w", "g-set", "--nodes", "3", "--time-limit", "1", "--rate", "20", "--recovery-time", "3"]
 FAULTS = [*SET, "--nemesis", "partition,kill,pause,loss,duplicate,delay", "--nemesis-interval", "400ms"]
-LOST = 'group { workload = "g-set", nodes = 2, recovery_time = 2 }\ncut { 1 }\nanswer(ask(1, { type = "add" }))\ncrash(1)\n'
+LOST = 'group { workload = "g-set", nodes = 2 } cut { 1 } answer(ask(1, { type = "add" })) crash(1)'
 os.environ["PATH"] += ":/usr/bin"
 
 
@@ -54,8 +54,9 @@ class Kit(unittest.TestCase):
         self.assertEqual(first, second)
         sim(0, "\nok\n", *self.scenario(LOST))
         if language != "lua":
-            self.lockstep(0, r"for 0.2 s\n.*\nok\n", "sim", "--bin", "env", "-w", "g-set", "--nodes", "1", "--time-limit",
-                          "200ms", "--recovery-time", "0", "--", "-u", "LOCKSTEP_KIT", program, *arguments)
+            self.lockstep(0, r"for 0.2 s\n.*\nok\n", "sim", "--bin", "env", "-w", "g-set", "--nodes", "1",
+                          "--time-limit", "200ms", "--recovery-time", "0", "--", "-u", "LOCKSTEP_KIT", program,
+                          *arguments)
         self.edit(source, store, "")
         make()
         sim(1, "1 of 1 elements were lost", *self.scenario(LOST))
@@ -66,7 +67,7 @@ class Python(Kit):
         self.try_kit("python", "node.py", r"self\.store\(.*", "python3", "node.py")
 
     def test_slips_are_named(self):
-        cases = [('"gossip", 100', '"gossip", 100 + __import__("os").urandom(1)[0] / 999 + __import__("time").time() % 1',
+        cases = [('"gossip", 100', '"gossip", 100 + __import__("time").time() % 1',
                   r'not deterministic: two runs of one seed part at 0.000 s, in n1.*"init".*\["timer","gossip",10'),
                  (r'self.elements.update\(', 'print("my words"); self.elements.updat(',
                   r'n\d has exited with status 1.\n  it got: .*"gossip".*my words.*no attribute .updat.'),
@@ -75,7 +76,8 @@ class Python(Kit):
         for old, new, pattern in cases:
             self.lockstep(0, "wrote", "new", "program", "python")
             self.edit("node.py", old, new)
-            (self.folder / "node.py").write_bytes(b"\xef\xbb\xbf" + (self.folder / "node.py").read_bytes().replace(b"\n", b"\r\n"))
+            node = self.folder / "node.py"
+            node.write_text(node.read_text(), encoding="utf-8-sig", newline="\r\n")
             self.lockstep(1, pattern, "sim", "--bin", "node.py", *SET)
             self.lockstep(1, "node.py exists already", "new", "program", "python")
             for name in "node.py", "lockstep_kit.py":
@@ -92,19 +94,21 @@ class Lua(Kit):
         found = self.lockstep(1, "were lost", "sim", "--bin", "node.lua", *FAULTS, "--seeds", "1..100")
         again = re.search(r"\n  lockstep (.*)", found).group(1).split()
         self.assertTrue(found.endswith(self.lockstep(1, "were lost", *again)))
-        shrunk = self.lockstep(1, "1 of 1 elements were lost", *again, "--shrink", "short.lua", "--diagram", "short.svg")
+        shrunk = self.lockstep(1, "1 of 1 elements were lost", *again, "--shrink=short.lua", "--diagram=short.svg")
         self.assertLessEqual(len(re.findall(r"(?m)^\w+\(", (self.folder / "short.lua").read_text())), 4)
         self.assertRegex((self.folder / "short.svg").read_text(), "(?s)add.*crash.*were lost")
         self.assertTrue(shrunk.endswith(self.lockstep(1, "", "sim", "--bin", "node.lua", "--scenario", "short.lua")))
 
     def test_slips_are_named(self):
-        cases = [(r"self:learn\(body.elements\)", "while true do end", r"n\d has failed: node.lua:\d+: .*loop without an end"),
+        cases = [(r"self:learn\(body.elements\)", "while true do end",
+                  r"n\d has failed: node.lua:\d+: .*loop without an end"),
                  ("self:set_timer", "self.set_timer", "with a colon"),
                  (r'"elements", self.elements', '"elements", { [2] = 1 }', "neither 1 to n"),
                  (r'"elements", self.elements', '"elements", self', "a function"),
                  (r"self:send\(self.nodes\[.*?\],", "self:send(2,", "a node's name is like n1"),
                  ("return node", "", "must return the table"),
-                 (r"self:learn\(body.elements\)", 'while true do self:send(self.id, { type = "gossip" }) end', "floods")]
+                 (r"self:learn\(body.elements\)",
+                  'while true do self:send(self.id, { type = "gossip" }) end', "floods")]
         for old, new, pattern in cases:
             self.lockstep(0, "wrote", "new", "program", "lua")
             self.edit("node.lua", old, new)
@@ -114,8 +118,9 @@ class Lua(Kit):
     def test_scenarios(self):
         self.lockstep(0, "wrote", "new", "program", "lua")
         begin = 'group { workload = "g-set", nodes = 3 }\n'
-        cases = [(0, begin + 'stall(1) wait "1s" expect(#sent { src = 1 } == 0 and #sent { src = 2 } == 10, "stalls")', "\nok"),
-                 (0, begin + 'crash_after({ dest = "client" }, "1s") expect(answer(ask(2, { type = "add" })), "answers")\n'
+        cases = [(0, begin + 'stall(1) wait "1s" expect(#sent { src = 1 } == 0 and #sent { src = 2 } == 10, "")',
+                  "\nok"),
+                 (0, begin + 'crash_after({ dest = "client" }, "1s") expect(answer(ask(2, { type = "add" })), "")\n'
                   'expect(stored(2) > 2 and not wait({ src = 2 }, "900ms") and wait { src = 2 }, "is down")', "\nok"),
                  (1, begin + 'expect(now() > 5, "It is late.")', "It is late.\n  expected at script.lua:2"),
                  (1, begin + 'wait { type = "never" }', "No message like"),
@@ -136,10 +141,11 @@ class Others(Kit):
 
     def test_go(self):
         self.try_kit("go", "node.go", r"set\.Store\(.*", "./node", build=["go", "build", "node.go", "lockstep_kit.go"])
+        self.assertEqual(subprocess.check_output(["gofmt", "-d", SOURCE / "exercises/kits/go"]), b"")
 
     def test_java(self):
         self.try_kit("java", "Node.java", r"store\(.*", "java", "Node",
-                     build=["javac", "Node.java", "LockstepKit.java"])
+                     build=["javac", "-Xlint", "-Werror", "Node.java", "LockstepKit.java"])
 
 
 if __name__ == "__main__":

@@ -110,7 +110,9 @@ static int new_program(const char *language)
     } kits[] = {
         {"python", {"kits/python/node.py", "kits/python/lockstep_kit.py"}, TRY("", "node.py", "")},
         {"javascript", {"kits/javascript/node.mjs", "kits/javascript/lockstep_kit.mjs"}, TRY("", "node.mjs", "")},
-        {"go", {"kits/go/node.go", "kits/go/lockstep_kit.go"}, TRY("go build node.go lockstep_kit.go\n  ", "./node", "")},
+        {"go",
+         {"kits/go/node.go", "kits/go/lockstep_kit.go"},
+         TRY("go build node.go lockstep_kit.go\n  ", "./node", "")},
         {"java",
          {"kits/java/Node.java", "kits/java/LockstepKit.java"},
          TRY("javac Node.java LockstepKit.java\n  ", "java", " -- Node")},
@@ -125,10 +127,11 @@ static int new_project(const struct arguments *arguments)
 {
     if (arguments->lua == arguments->python)
         subcommand_refuse(&cli_new, "the term project needs either --python or --lua");
-    return arguments->lua ? copy_bundled((const char *[]){"raft/raft.md", "raft/raft.lua", NULL},
-                                         "lockstep sim --bin raft.lua --workload raft --stage 1")
-                          : copy_bundled((const char *[]){"raft/raft.md", "raft/raft.py", "kits/python/lockstep_kit.py", NULL},
-                                         "lockstep sim --bin raft.py --workload raft --stage 1");
+    return arguments->lua
+               ? copy_bundled((const char *[]){"raft/raft.md", "raft/raft.lua", NULL},
+                              "lockstep sim --bin raft.lua --workload raft --stage 1")
+               : copy_bundled((const char *[]){"raft/raft.md", "raft/raft.py", "kits/python/lockstep_kit.py", NULL},
+                              "lockstep sim --bin raft.py --workload raft --stage 1");
 }
 
 /* ---- exercises ---- */
@@ -220,11 +223,13 @@ static int new_main(int argc, char **argv)
     if (count == 2 && strcmp(argv[1], "program") == 0)
         return new_program(argv[2]);
     if (count != 2 || (!exercise && strcmp(argv[1], "protocol") != 0))
-        subcommand_refuse(&cli_new, "it takes `protocol NAME`, `program LANGUAGE`, `exercise NAME`, or `exercise` for a list");
+        subcommand_refuse(&cli_new,
+                          "it takes `protocol NAME`, `program LANGUAGE`, `exercise NAME`, or `exercise` for a list");
     if (exercise && strcmp(argv[2], "raft") == 0)
         return new_project(&arguments);
     if (arguments.python)
-        subcommand_refuse(&cli_new, "only the exercise raft is there in Python; see also `lockstep new program python`");
+        subcommand_refuse(&cli_new,
+                          "only the exercise raft is there in Python; see also `lockstep new program python`");
     return exercise ? new_exercise(argv[2], arguments.lua) : new_protocol(argv[2], arguments.lua);
 }
 

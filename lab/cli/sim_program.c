@@ -71,8 +71,9 @@ static const char *take_faults(void *field, const struct option *, const char *v
     uint32_t faults = 0;
     for (char word[16]; strcmp(value, "none") != 0 && words_next(&value, word, sizeof word);) {
         uint32_t fault = 0;
-        if (!option_set(&fault, &(struct option){.kind = OPTION_WORD, .value = PROGRAM_FAULT_NAMES, .size = sizeof fault},
-                        word, (char[OPTION_EXPECTED_SIZE]){0}, OPTION_EXPECTED_SIZE))
+        if (!option_set(&fault,
+                        &(struct option){.kind = OPTION_WORD, .value = PROGRAM_FAULT_NAMES, .size = sizeof fault}, word,
+                        (char[OPTION_EXPECTED_SIZE]){0}, OPTION_EXPECTED_SIZE))
             return "none, or some of partition, kill, pause, loss, duplicate and delay with commas between them";
         faults |= 1u << fault;
     }
@@ -186,8 +187,8 @@ static int run(int argc, char **argv)
         subcommand_refuse(&cli_sim_program, "unexpected argument '%s'; those for the program come after --", argv[1]);
     if (arguments.path == NULL || (program->workload == PROGRAM_UNSET && arguments.scenario_path == NULL))
         subcommand_refuse(&cli_sim_program, "a program needs both --bin FILE and --workload " PROGRAM_WORKLOADS);
-    if (program->counts_by_node && program->client_count * (program->node_count != 0 ? program->node_count : 5) >
-                                       PROGRAM_CLIENTS_MAX)
+    if (program->counts_by_node &&
+        program->client_count * (program->node_count != 0 ? program->node_count : 5) > PROGRAM_CLIENTS_MAX)
         subcommand_refuse(&cli_sim_program, "--concurrency makes more than the limit of %d clients",
                           PROGRAM_CLIENTS_MAX);
     if (program->workload == PROGRAM_RAFT && program->node_count == 1)

@@ -180,7 +180,8 @@ static int run_scenario(const struct program_arguments *arguments, const char *s
     options.seed = is_all && options.seed != 0 ? options.seed : 1;
     struct program_result result = is_all ? run_shown(arguments, options, script) : run_quietly(options, script);
     if (result.verdict == PROGRAM_OK && (!is_all || result.run_count > 1)) {
-        printf(is_all ? "all %u runs of the scenario are right\nok\n" : "all %u situations are right\n", result.run_count);
+        printf(is_all ? "all %u runs of the scenario are right\nok\n" : "all %u situations are right\n",
+               result.run_count);
         program_result_free(&result);
     }
     return is_all ? report(&result) : show_wrong(arguments, &options, script, &result);
@@ -242,9 +243,10 @@ static int run_seeds(const struct program_arguments *arguments, uint32_t count, 
         if (last->verdict == PROGRAM_WRONG && arguments->shrink_path != NULL && !last->is_final)
             return shrink(arguments, &options, last);
         if (last->verdict == PROGRAM_WRONG && count > 1)
-            printf("seed %llu is wrong. This repeats it, and with --shrink FILE.lua makes it short:\n  %s --seed %llu%s\n",
-                   (unsigned long long)options.seed, arguments->command[0], (unsigned long long)options.seed,
-                   arguments->command[1]);
+            printf(
+                "seed %llu is wrong. This repeats it, and with --shrink FILE.lua makes it short:\n  %s --seed %llu%s\n",
+                (unsigned long long)options.seed, arguments->command[0], (unsigned long long)options.seed,
+                arguments->command[1]);
         if (last->verdict != PROGRAM_OK)
             return count == 1 ? report(last) : show_wrong(arguments, &options, NULL, last);
         if (time(NULL) >= told + PROGRESS_S) {
@@ -265,9 +267,9 @@ static int run_in_virtual_time(const struct program_arguments *arguments)
 {
     if (arguments->scenario_path != NULL)
         return run_scenario(arguments, arguments->scenario_path, true);
-    uint32_t count = arguments->test_count != 0                                              ? arguments->test_count
+    uint32_t count = arguments->test_count != 0 ? arguments->test_count
                      : arguments->program.seed == 0 && arguments->program.workload == PROGRAM_RAFT ? RAFT_SEEDS
-                                                                                              : 1;
+                                                                                                   : 1;
     struct program_result last = {0};
     int status = count > 1 ? run_situations(arguments) : CLI_OK;
     if (status == CLI_OK)

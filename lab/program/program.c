@@ -88,10 +88,9 @@ static void choose(struct run *run)
     if (run->workload->choose != NULL)
         run->workload->choose(options, &dice);
     options->node_count = options->node_count != 0 ? options->node_count : 5;
-    options->client_count =
-        (uint32_t)smaller(larger(options->client_count * (options->counts_by_node ? options->node_count : 1),
-                                 options->node_count),
-                          PROGRAM_CLIENTS_MAX);
+    options->client_count = (uint32_t)smaller(
+        larger(options->client_count * (options->counts_by_node ? options->node_count : 1), options->node_count),
+        PROGRAM_CLIENTS_MAX);
     options->counts_by_node = false;
     options->rate = options->rate >= 0 ? options->rate : 5;
     options->faults = options->faults != PROGRAM_UNSET ? options->faults : 0;
@@ -233,8 +232,8 @@ struct program_result run_end(struct run *run)
     if (run->verdict != PROGRAM_HAS_KIT)
         run_judge(run);
     (void)fclose(run->out);
-    const struct program_result result = {run->verdict,   run->chosen, run->report, run->kind, run->is_final,
-                                          ended_ns,       run->now_ns, run->plan,   1};
+    const struct program_result result = {run->verdict, run->chosen, run->report, run->kind, run->is_final,
+                                          ended_ns,     run->now_ns, run->plan,   1};
     run_free(run);
     return result;
 }

@@ -72,24 +72,25 @@ bool pattern_matches(const struct run *run, json_t *pattern, uint32_t from, uint
 
 bool faults_stall(const struct run *run, uint32_t node)
 {
-    FOR_FAULTS (each, run)
-        if (each->verb == VERB_STALL && each->node == node)
-            return true;
+    FOR_FAULTS(each, run)
+    if (each->verb == VERB_STALL && each->node == node)
+        return true;
     return false;
 }
 
 bool faults_cut(const struct run *run, uint32_t from, uint32_t to)
 {
-    FOR_FAULTS (each, run)
-        if (each->verb == VERB_CUT && each->sides[from] + each->sides[to] == 3)
-            return true;
+    FOR_FAULTS(each, run)
+    if (each->verb == VERB_CUT && each->sides[from] + each->sides[to] == 3)
+        return true;
     return false;
 }
 
 struct fate faults_decide(struct run *run, const struct parcel *parcel, uint64_t chance)
 {
     struct fate fate = {0};
-    FOR_FAULTS (each, run) {
+    FOR_FAULTS(each, run)
+    {
         if (each->pattern == NULL || each->until_ns < 0 ||
             !pattern_matches(run, each->pattern, parcel->from, parcel->to, json_object_get(parcel->message, "body")))
             continue;
@@ -124,7 +125,8 @@ static void mark(struct run *run, const struct fault *fault, bool begins)
                  named < run->node_count ? names[1] : "");
     } else if (fault->verb == VERB_DUPLICATE || fault->verb == VERB_DELAY) {
         run_mark(run, NOBODY, begins ? WORLD_MARK_FAULT : WORLD_MARK_FAULT_END, "%smessages are %s",
-                 json_object_size(fault->pattern) > 0 ? "some " : "", fault->verb == VERB_DELAY ? "late" : "duplicated");
+                 json_object_size(fault->pattern) > 0 ? "some " : "",
+                 fault->verb == VERB_DELAY ? "late" : "duplicated");
     }
 }
 
@@ -236,12 +238,12 @@ static const char *mend(struct run *run, enum verb verb, const json_t *first)
     uint32_t node = node_of(run, first);
     if (verb == VERB_HEAL ? first != NULL && !json_is_integer(first) : node == NOBODY)
         return verb == VERB_HEAL ? "what a fault has returned, or nothing" : "the number of a node";
-    FOR_FAULTS (each, run)
-        if (verb == VERB_RESTART  ? each->verb == VERB_CRASH && each->node == node
-            : verb == VERB_RESUME ? (each->verb == VERB_PAUSE || each->verb == VERB_STALL) && each->node == node
-            : first != NULL       ? each->number == json_integer_value(first)
-                                  : each->verb >= VERB_CUT)
-            each->until_ns = -1;
+    FOR_FAULTS(each, run)
+    if (verb == VERB_RESTART  ? each->verb == VERB_CRASH && each->node == node
+        : verb == VERB_RESUME ? (each->verb == VERB_PAUSE || each->verb == VERB_STALL) && each->node == node
+        : first != NULL       ? each->number == json_integer_value(first)
+                              : each->verb >= VERB_CUT)
+        each->until_ns = -1;
     (void)faults_expire(run, -1);
     return NULL;
 }

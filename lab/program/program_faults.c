@@ -57,8 +57,8 @@ static void kill_node(struct run *run, uint32_t node, int64_t lasts_ns)
     if (way < 2)
         act(run, VERB_CRASH, json_pack("[i]", node + 1), down_ns);
     else
-        act(run, VERB_CRASH_AFTER,
-            json_pack("[{s:i,s:f},o]", "src", node + 1, "chance", 0.25, duration(down_ns)), lasts_ns);
+        act(run, VERB_CRASH_AFTER, json_pack("[{s:i,s:f},o]", "src", node + 1, "chance", 0.25, duration(down_ns)),
+            lasts_ns);
 }
 
 /* Where clients repeat their requests, their messages are struck too. */

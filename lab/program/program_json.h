@@ -1,5 +1,6 @@
-/* JSON as Lua sees it, for nodes and for scenarios. A table is a list if its keys are 1 to n, which an empty one is too,
- * and else an object. The globals `null` and `empty` stand for null in a list, and for an object without fields. */
+/* JSON as Lua sees it, for nodes and for scenarios. A table is a list if its keys are 1 to n, which an empty one is
+ * too, and else an object. The globals `null` and `empty` stand for null in a list, and for an object without fields.
+ */
 #ifndef LOCKSTEP_LAB_PROGRAM_JSON_H
 #define LOCKSTEP_LAB_PROGRAM_JSON_H
 

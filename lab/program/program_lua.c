@@ -43,7 +43,8 @@ static int send_body(lua_State *state, int body_at, int request)
     const char *name = luaL_checkstring(state, 2);
     uint32_t to = place_named(node->run, name);
     if (to == NOBODY)
-        return luaL_error(state, "'%s' names no node, client or service of this workload; a node's name is like n1", name);
+        return luaL_error(state, "'%s' names no node, client or service of this workload; a node's name is like n1",
+                          name);
     luaL_checktype(state, body_at, LUA_TTABLE);
     if (lua_getfield(state, body_at, "type") != LUA_TSTRING)
         return luaL_error(state, "a message needs a `type`, which is a string");

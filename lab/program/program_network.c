@@ -3,8 +3,8 @@
  * As in Maelstrom, messages of clients take no time. A node may pass a message on with the `src` that it had, so faults
  * go by the process that has written it. A message between nodes is delivered as it was written.
  *
- * A message's latency and fate follow from the seed, its link and its time. So a deed that is taken out of a plan leaves
- * the messages alone that it has nothing to do with. */
+ * A message's latency and fate follow from the seed, its link and its time. So a deed that is taken out of a plan
+ * leaves the messages alone that it has nothing to do with. */
 #include <math.h>
 #include <stdlib.h>
 

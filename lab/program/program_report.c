@@ -104,14 +104,15 @@ static void judge_availability(struct run *run)
     uint32_t ok = counts[OUTCOME_OK], all = run->operation_count;
     sort_u64(latencies, ok);
     uint64_t median_ns = ok > 0 ? latencies[ok / 2] : 0;
-    fprintf(run->out, "%u requests: %u succeeded, %u failed, %u have an unknown outcome\n", all, ok, counts[OUTCOME_FAILED],
-           counts[OUTCOME_UNKNOWN]);
+    fprintf(run->out, "%u requests: %u succeeded, %u failed, %u have an unknown outcome\n", all, ok,
+            counts[OUTCOME_FAILED], counts[OUTCOME_UNKNOWN]);
     if (ok > 0)
-        fprintf(run->out, "latency of those that succeeded: median %.1f ms, longest %.1f ms\n", (double)median_ns / NS_PER_MS,
-               (double)latencies[ok - 1] / NS_PER_MS);
-    fprintf(run->out, "%llu messages between nodes, %.1f for each request; %llu with services; %llu were lost in %u faults\n",
-           (unsigned long long)run->among_nodes, all > 0 ? (double)run->among_nodes / all : 0,
-           (unsigned long long)run->with_services, (unsigned long long)run->dropped, run->faults_begun);
+        fprintf(run->out, "latency of those that succeeded: median %.1f ms, longest %.1f ms\n",
+                (double)median_ns / NS_PER_MS, (double)latencies[ok - 1] / NS_PER_MS);
+    fprintf(run->out,
+            "%llu messages between nodes, %.1f for each request; %llu with services; %llu were lost in %u faults\n",
+            (unsigned long long)run->among_nodes, all > 0 ? (double)run->among_nodes / all : 0,
+            (unsigned long long)run->with_services, (unsigned long long)run->dropped, run->faults_begun);
     if (unserved != NULL && !run->is_directed && ok < run->options->availability * all)
         run_blame(run, unserved, "Only %u of %u requests succeeded, and --availability asks for %g of them.", ok, all,
                   run->options->availability);
@@ -127,8 +128,9 @@ static void show_log(const struct run *run, uint32_t node)
     size_t begin = log.size;
     for (int lines = 0; begin > 0 && (log.data[begin - 1] != '\n' || ++lines < LOG_LINES);)
         begin--;
-    fprintf(run->out, log.size > 0 ? "the end of n%u's standard error:\n  " : "n%u has written nothing to its standard error",
-           node + 1);
+    fprintf(run->out,
+            log.size > 0 ? "the end of n%u's standard error:\n  " : "n%u has written nothing to its standard error",
+            node + 1);
     for (size_t at = begin; at < log.size; at++)
         if (log.data[at] == '\n')
             fputs("\n  ", run->out);

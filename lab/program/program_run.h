@@ -330,7 +330,13 @@ extern const char *const service_names[SERVICE_KINDS];
 json_t *service_answer(struct run *run, enum service_kind kind, const char *asker, const json_t *request);
 
 /* Codes of errors. */
-enum { ERROR_NOT_SUPPORTED = 10, ERROR_UNAVAILABLE = 11, ERROR_MALFORMED = 12, ERROR_NO_KEY = 20, ERROR_PRECONDITION = 22 };
+enum {
+    ERROR_NOT_SUPPORTED = 10,
+    ERROR_UNAVAILABLE = 11,
+    ERROR_MALFORMED = 12,
+    ERROR_NO_KEY = 20,
+    ERROR_PRECONDITION = 22
+};
 
 struct workload {
     /* An example of each request, as a list in JSON with ' for ". A scenario's must have the same fields. */

@@ -104,7 +104,8 @@ static json_t *answer_eventually(struct run *run, json_t *writes, const json_t *
     json_int_t timestamp = run->now_ns + (json_int_t)replica * SKEW_MS * NS_PER_MS;
     json_t *write = json_pack("[I,O]", timestamp, written);
     for (size_t each = 0; each < REPLICAS; each++) {
-        json_int_t delay_ns = each == replica ? 0 : (json_int_t)random_below(&run->service_dice, GOSSIP_MS_MAX * NS_PER_MS);
+        json_int_t delay_ns = each == replica ? 0
+                                              : (json_int_t)random_below(&run->service_dice, GOSSIP_MS_MAX * NS_PER_MS);
         json_array_append_new(write, json_integer(run->now_ns + delay_ns));
     }
     place = 0;

@@ -20,7 +20,8 @@ static json_t *ask(struct run *run, uint32_t)
 
 static const char *complete(struct run *run, uint32_t, json_t *request)
 {
-    json_int_t delta = json_integer_at(request, "delta"), least = run->workload == &signed_counter_workload ? -DELTA_MAX : 0;
+    json_int_t delta = json_integer_at(request, "delta"),
+               least = run->workload == &signed_counter_workload ? -DELTA_MAX : 0;
     return delta >= least && delta <= DELTA_MAX ? NULL : least < 0 ? "a `delta` from -5 to 5" : "a `delta` from 0 to 5";
 }
 
@@ -65,5 +66,7 @@ static void judge(struct run *run)
 }
 
 static const char requests[] = "[{'type':'add','delta':1},{'type':'read'}]";
-const struct workload counter_workload = {requests, complete, .ask = ask, .ask_finally = ask_read, .hear = hear, .judge = judge};
-const struct workload signed_counter_workload = {requests, complete, .ask = ask, .ask_finally = ask_read, .hear = hear, .judge = judge};
+const struct workload counter_workload = {requests,     complete,      .ask = ask, .ask_finally = ask_read,
+                                          .hear = hear, .judge = judge};
+const struct workload signed_counter_workload = {requests,     complete,      .ask = ask, .ask_finally = ask_read,
+                                                 .hear = hear, .judge = judge};

@@ -230,5 +230,7 @@ static void judge(struct run *run)
     json_decref(logs.entries);
 }
 
-const struct workload kafka_workload = {"[{'type':'send','key':'a'},{'type':'poll','offsets':{'a':0}},"
-"{'type':'commit_offsets','offsets':{'a':0}},{'type':'list_committed_offsets','keys':['a']}]", complete, .ask = ask, .hear = hear, .judge = judge};
+const struct workload kafka_workload = {
+    "[{'type':'send','key':'a'},{'type':'poll','offsets':{'a':0}},"
+    "{'type':'commit_offsets','offsets':{'a':0}},{'type':'list_committed_offsets','keys':['a']}]",
+    complete, .ask = ask, .hear = hear, .judge = judge};

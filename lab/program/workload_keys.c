@@ -147,12 +147,14 @@ static void judge_registers(struct run *run)
     json_decref(lasts);
 }
 
-const struct workload lin_kv_workload = {"[{'type':'read','key':0},{'type':'write','key':0,'value':1},{'type':'cas','key':0,'from':1,'to':2}]", .ask = ask_register,
-                                         .hear = hear_register,
-                                         .is_result = is_finding,
-                                         .describe = describe_register,
-                                         .judge = judge_registers,
-                                         .timeout_ns = NS_PER_S};
+const struct workload lin_kv_workload = {
+    "[{'type':'read','key':0},{'type':'write','key':0,'value':1},{'type':'cas','key':0,'from':1,'to':2}]",
+    .ask = ask_register,
+    .hear = hear_register,
+    .is_result = is_finding,
+    .describe = describe_register,
+    .judge = judge_registers,
+    .timeout_ns = NS_PER_S};
 
 /* ---- transactions ---- */
 
@@ -251,7 +253,9 @@ static void judge_transactions(struct run *run)
     }
 }
 
-const struct workload append_workload = {"[{'type':'txn','txn':[['append',0,1],['r',0,null]]}]",
-    .ask = ask_transaction, .hear = hear_transaction, .describe = describe_transaction, .judge = judge_transactions};
-const struct workload write_workload = {"[{'type':'txn','txn':[['w',0,1],['r',0,null]]}]",
-    .ask = ask_transaction, .hear = hear_transaction, .describe = describe_transaction, .judge = judge_transactions};
+const struct workload append_workload = {"[{'type':'txn','txn':[['append',0,1],['r',0,null]]}]", .ask = ask_transaction,
+                                         .hear = hear_transaction, .describe = describe_transaction,
+                                         .judge = judge_transactions};
+const struct workload write_workload = {"[{'type':'txn','txn':[['w',0,1],['r',0,null]]}]", .ask = ask_transaction,
+                                        .hear = hear_transaction, .describe = describe_transaction,
+                                        .judge = judge_transactions};

@@ -17,7 +17,8 @@ enum { KEYS = 3 };
 /* A run without some of the faults gets further into those that it has. */
 static void choose(struct program_options *options, struct random *dice)
 {
-    uint32_t faults = (uint32_t)random_below(dice, 1 << PROGRAM_FAULTS) | (uint32_t)random_below(dice, 1 << PROGRAM_FAULTS);
+    uint32_t faults = (uint32_t)random_below(dice, 1 << PROGRAM_FAULTS);
+    faults |= (uint32_t)random_below(dice, 1 << PROGRAM_FAULTS);
     uint32_t node_count = random_below(dice, 3) == 0 ? 5 : 3;
     int64_t interval_ns = (100 + (int64_t)random_below(dice, 500)) * NS_PER_MS;
     if (options->faults == PROGRAM_UNSET)
@@ -163,8 +164,9 @@ static const char *hear(struct run *run, const struct operation *operation)
 static void describe(const struct operation *operation, bool has_result, json_t *event)
 {
     bool appends = json_has_type(operation->request, "append");
-    json_t *value = appends ? json_object_get(operation->request, "value")
-                            : has_result ? json_object_get(operation->reply, "value") : json_null();
+    json_t *value = appends      ? json_object_get(operation->request, "value")
+                    : has_result ? json_object_get(operation->reply, "value")
+                                 : json_null();
     json_object_set(event, "f", json_object_get(operation->request, "type"));
     json_object_set(event, "key", json_object_get(operation->request, "key"));
     json_object_set(event, "value", value);

@@ -146,10 +146,11 @@ static void lead(struct run *run, uint32_t node, json_int_t term)
         votes += member->voters[other];
     become(run, node, LEADER);
     if (2 * votes <= run->node_count)
-        run_fail(run, node,
-                 "n%u acts as the leader of term %lld with the votes of %u of %u nodes. Only a vote of that term counts, "
-                 "and each node's only once.",
-                 node + 1, term, votes, run->node_count);
+        run_fail(
+            run, node,
+            "n%u acts as the leader of term %lld with the votes of %u of %u nodes. Only a vote of that term counts, "
+            "and each node's only once.",
+            node + 1, term, votes, run->node_count);
     if (term > watch->committed_term &&
         (member->last_term != watch->committed_term ? member->last_term < watch->committed_term
                                                     : member->last_index < watch->committed_index))
@@ -212,11 +213,12 @@ static void show_entries(struct run *run, uint32_t node, json_int_t leader_term,
             json_object_set_new(json_object_get(run->memory, "entries"), name_of(index, term),
                                 json_pack("[I,O]", before, entry));
         else if (json_integer_value(json_array_get(known, 0)) != before || !json_equal(json_array_get(known, 1), entry))
-            run_fail(run, node,
-                     "Two logs differ although both have an entry %lld of term %lld.\n  it was, after one of term %lld: "
-                     "%s\n  n%u has, after one of term %lld: %s",
-                     index, term, json_integer_value(json_array_get(known, 0)), json_text(json_array_get(known, 1)),
-                     node + 1, before, json_text(entry));
+            run_fail(
+                run, node,
+                "Two logs differ although both have an entry %lld of term %lld.\n  it was, after one of term %lld: "
+                "%s\n  n%u has, after one of term %lld: %s",
+                index, term, json_integer_value(json_array_get(known, 0)), json_text(json_array_get(known, 1)),
+                node + 1, before, json_text(entry));
         before = term;
     }
 }
@@ -244,7 +246,8 @@ static void announce(struct run *run, uint32_t node, json_int_t index)
                  "later leader can still replace it, as in Figure 8 of the paper.",
                  node + 1, index, member->term);
     else if (index > watch->safe_index)
-        run_fail(run, node, "n%u commits entry %lld, although in term %lld it knows of only %u of %u nodes that have it.",
+        run_fail(run, node,
+                 "n%u commits entry %lld, although in term %lld it knows of only %u of %u nodes that have it.",
                  node + 1, index, member->term, holders, run->node_count);
 }
 
@@ -313,10 +316,11 @@ static void check_traffic(struct run *run, uint32_t from, uint32_t to, const jso
     link->repetitions += run->now_ns - link->since_ns > STUCK_MS * NS_PER_MS;
     if (++link->count > MESSAGES_A_SECOND_MAX ||
         link->repetitions > REPETITIONS_A_SECOND_MAX + 2 * (run->operation_count - link->requests_before))
-        run_fail(run, from,
-                 "n%u floods n%u: the limit is %d messages a second, or %d with the same entries. Do they keep answering "
-                 "each other without getting further?\n  the last: %s",
-                 from + 1, to + 1, MESSAGES_A_SECOND_MAX, REPETITIONS_A_SECOND_MAX, json_text(body));
+        run_fail(
+            run, from,
+            "n%u floods n%u: the limit is %d messages a second, or %d with the same entries. Do they keep answering "
+            "each other without getting further?\n  the last: %s",
+            from + 1, to + 1, MESSAGES_A_SECOND_MAX, REPETITIONS_A_SECOND_MAX, json_text(body));
 }
 
 void raft_sent(struct run *run, uint32_t from, uint32_t to, json_t *body)

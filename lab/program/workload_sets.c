@@ -62,7 +62,8 @@ static json_t *ask(struct run *run, uint32_t)
 static const char *complete(struct run *run, uint32_t, json_t *request)
 {
     if (!json_has_type(request, "read"))
-        json_object_set_new(request, broadcasts(run) ? "message" : "element", json_integer(run_count_up(run, "elements")));
+        json_object_set_new(request, broadcasts(run) ? "message" : "element",
+                            json_integer(run_count_up(run, "elements")));
     return NULL;
 }
 
@@ -141,7 +142,7 @@ static void judge(struct run *run)
     uint64_t median_ns = known > 0 ? latencies[known / 2] : 0;
     if (known > 0)
         fprintf(run->out, "time until an element was in every read: median %.0f ms, longest %.0f ms\n",
-               (double)median_ns / NS_PER_MS, (double)latencies[known - 1] / NS_PER_MS);
+                (double)median_ns / NS_PER_MS, (double)latencies[known - 1] / NS_PER_MS);
     if (lost == 0)
         return;
     const struct element *first = &elements[first_lost];
@@ -150,6 +151,12 @@ static void judge(struct run *run)
     run->blamed_ns += 3 * run->options->latency_ns + 50 * NS_PER_MS; /* so that a diagram shows where it went */
 }
 
-const struct workload broadcast_workload = {"[{'type':'broadcast'},{'type':'read'}]", complete, .set_up = tell_topology,
-                                            .ask = ask, .ask_finally = ask_read, .hear = hear, .judge = judge};
-const struct workload set_workload = {"[{'type':'add'},{'type':'read'}]", complete, .ask = ask, .ask_finally = ask_read, .hear = hear, .judge = judge};
+const struct workload broadcast_workload = {"[{'type':'broadcast'},{'type':'read'}]",
+                                            complete,
+                                            .set_up = tell_topology,
+                                            .ask = ask,
+                                            .ask_finally = ask_read,
+                                            .hear = hear,
+                                            .judge = judge};
+const struct workload set_workload = {
+    "[{'type':'add'},{'type':'read'}]", complete, .ask = ask, .ask_finally = ask_read, .hear = hear, .judge = judge};

@@ -1,7 +1,7 @@
 """A kit for nodes that speak Maelstrom's protocol: messages, timers, random numbers and stable storage.
 
-Under `lockstep sim --bin` the laboratory provides all of them, so the program runs in virtual time and a seed repeats its
-run. Anywhere else it runs in real time, and its storage is only memory.
+Under `lockstep sim --bin` the laboratory provides all of them, so the program runs in virtual time and a seed repeats
+its run. Anywhere else it runs in real time, and its storage is only memory.
 """
 import json
 import os
