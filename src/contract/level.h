@@ -48,6 +48,7 @@ enum {
     LEVEL_HURRIED = 12,         /* a command that would wait can ask to be deferred instead */
     LEVEL_TOKEN_USES = 12,      /* the use of an etcd token at one node prolongs it at all */
     LEVEL_BRIDGE_STATES = 12,   /* the broker retains the states that bridges publish under $SYS */
+    LEVEL_BRIEF_VERSIONS = 12,  /* a compaction keeps what its own revision has put and deleted again */
     LEVEL_NEWEST = 12,
 };
 

@@ -4,6 +4,7 @@
  * it. So the version before some change is the first one in PAST that ended with that change or later, or else the
  * present one, provided that it had been written by then. Deletions need no tombstones. */
 #include "base/panic.h"
+#include "contract/level.h"
 #include "service/names/names_state.h"
 
 enum {
@@ -502,6 +503,16 @@ void names_commit(struct names *names)
  * stay in HISTORY, because a watch may begin there. Pending deletions come first, since they still insert into both
  * rows. */
 
+/* A transaction can put a key and then delete it. A watch that begins at that revision needs the version, so the sweep
+ * waits there for the next compaction. */
+static bool ends_version_of(struct names *names, const struct names_change *change, int64_t kept)
+{
+    struct names_kv before;
+    return change->moment.revision == kept && change->kind == CHANGE_DELETED &&
+           (names->store.level == 0 || names->store.level >= LEVEL_BRIEF_VERSIONS) &&
+           names_get_before(names, change->key, kept, change->moment.number, &before) && before.mod_revision == kept;
+}
+
 bool names_needs_sweep(struct names *names)
 {
     const struct names_numbers *numbers = &names->state.numbers;
@@ -515,7 +526,10 @@ bool names_needs_sweep(struct names *names)
     int64_t oldest = (int64_t)item_key_number(items_at(history, 0).key, 0, 8);
     if (oldest != kept)
         return oldest < kept;
-    return swept < count && (int64_t)item_key_number(items_at(history, swept).key, 0, 8) == oldest;
+    if (swept >= count)
+        return false;
+    const struct names_change next = names_change_of(items_at(history, swept));
+    return next.moment.revision == oldest && !ends_version_of(names, &next, kept);
 }
 
 void names_sweep(struct names *names)
@@ -534,6 +548,8 @@ void names_sweep(struct names *names)
         const struct names_change change = names_change_of(item);
         if (change.kind == CHANGE_CREATED)
             continue;
+        if (ends_version_of(names, &change, kept))
+            break;
         struct item_key sought = past_key(names, change.key, change.moment.revision, change.moment.number);
         if (items_search(past, &sought, &rank, NULL))
             items_erase(past, rank, 1);

@@ -93,6 +93,29 @@ static struct span checkpoint(void)
     return buffer_span(&bytes);
 }
 
+static void a_watch_from_a_compaction_sees_a_put_that_its_transaction_deleted(void **state)
+{
+    (void)state;
+    struct names_events events;
+    struct names_event event;
+    struct names_writer writer = names_begin_kv(&rig.command);
+    names_write_txn(&writer, &(struct names_txn){.successes = 2});
+    names_write_put(&writer, &(struct names_put){.key = span_string("a"), .value = span_string("brief")});
+    names_write_delete(&writer, &(struct names_delete){.key = ALL, .end = ALL});
+    assert_true(names_end(&writer));
+    int64_t revision = rig_deliver(&rig, false).revision;
+    assert_true(names_compose_put(&rig.command, &(struct names_put){.key = span_string("a"), .value = ALL}));
+    assert_int_equal(rig_deliver(&rig, false).error, NAMES_OK);
+    compact(revision);
+    rig_wait(&rig, 1000 * 1000);
+    struct names_answer answer = watch_from(revision);
+    assert_true(names_take_events(&answer.rest, &events) && names_take_event(&answer.rest, &event));
+    assert_true(event.kv.mod_revision == revision && span_equal(event.kv.value, span_string("brief")));
+    compact(revision + 1);
+    rig_wait(&rig, 1000 * 1000);
+    assert_int_equal(items_count(names_row(rig.self, ROW_PAST)), 0);
+}
+
 /* ---- leases ---- */
 
 static void a_lease_ends_on_time_and_takes_its_keys_in_one_revision(void **state)
@@ -545,6 +568,7 @@ static void one_slice_differs_where_a_value_does(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(a_watch_from_a_compaction_sees_a_put_that_its_transaction_deleted),
         TEST(a_lease_ends_on_time_and_takes_its_keys_in_one_revision),
         TEST(a_lease_is_revoked_as_of_a_revision_only_if_no_key_was_put_since),
         TEST(leases_have_limits_and_are_listed_in_order),
