@@ -8,7 +8,7 @@ scenario "the sender keeps a message until all have acknowledged it, so a dead r
 chapter "multicast"
 covers "MC-1"
 
-picture { hide = "clients" }
+picture { names = { "sender" }, hide = "clients,P3" }
 group { protocol = "ack-multicast", nodes = 5 }
 
 wait "50ms"
@@ -26,3 +26,4 @@ crash(5)
 ask(1, "PUBLISH news three"):answers "OK"
 wait "5s"
 expect "1 has first1=3 known1=3"
+print(("the sender has freed the messages before m%d, and keeps that one"):format(state(1).first1))

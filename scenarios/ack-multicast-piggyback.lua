@@ -17,7 +17,7 @@ local function talk()
     wait { "1 has first1=3", "2 has first2=3", "3 has first3=3" }
     expect("any delivers", 18)
     expect("any sends REPAIR", 0)
-    print(count "any sends ACK" .. " ACK messages for six multicasts")
+    print(count "any sends ACK" .. " ACK messages")
     return kept
 end
 

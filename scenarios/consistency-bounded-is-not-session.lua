@@ -5,7 +5,7 @@
 scenario "bounded allows a client to miss its own write; session does not"
 chapter "replication"
 covers "REP-12"
-picture { hide = "YES,ACK" }
+picture { hide = "YES,ACK,S2" }
 
 group { protocol = "raft", nodes = 3 }
 local LEVEL = "bounded 1000"

@@ -8,7 +8,7 @@
 -- On real nodes: redis-cli -p 7002 GUARD account $(cat old-token) SET balance 103  # prints STALE
 scenario "a holder that paused writes late: without fencing an update is lost"
 chapter "clocks"
-picture { hide = "messages,S1" }
+picture { names = { "S1", "old holder", "new holder" }, hide = "messages,S1" }
 
 local function late_write(guarded)
     group { protocol = "raft", nodes = 3, title = guarded and "with a fencing token" or "without fencing" }

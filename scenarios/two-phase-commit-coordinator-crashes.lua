@@ -34,8 +34,10 @@ local function story(protocol, step)
     crash("P1")
 
     wait "3s"
-    local blocked = state(2).blocked or state(3).blocked
+    local blocked = false
     for node = 2, 3 do
+        expect(node .. " is up")
+        blocked = blocked or state(node).blocked
         expect((state(node).blocked ~= nil) == (step.blocked == true), "blocked, or not, after: " .. step.at)
     end
     heal()

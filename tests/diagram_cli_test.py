@@ -216,7 +216,7 @@ def check_lessons(roots):
     for name, points in {"multicast-causal": ["m1 [1,0,0]", "holds back m2", "delivers m1, m2", "view {1,2,3}"],
                          "virtual-synchrony-sender-crashes": ["view {1,2,4}"],
                          "two-phase-commit-blocks": ["WAIT", "READY", "blocked", "before it has decided"],
-                         "byzantine-three-generals": ["P3 lies: VALUE", "result, by majority   1 ? ?"],
+                         "byzantine-three-generals": ["P3 lies: VALUE", "result   1 ? ?"],
                          "transaction-coordinator-dies": ["PREPARE ", "PREPARED", "DECIDE", "COMMITTED", "ABORTED"],
                          "pbft-equivocating-primary": ["lies: PRE-PREPARE 2"],
                          "pbft-decided-is-kept": ["lies: PRE-PREPARE 2 null"],
@@ -234,7 +234,7 @@ def check_lessons(roots):
                          "chandy-lamport-tokens": ["so it is in its channel", "the snapshot has 6 tokens"],
                          "nak-multicast-last-message": ["delivers m10\u2013m41"],
                          "swim-join": ["ACK + news of P1,P2,P4"],
-                         "tmr-two-liars": ["REPLY 11", "REPLY 14"],
+                         "tmr-two-liars": ["REPLY 11", "lies: REPLY 14"],
                          "clock-drift": ["its clock runs 1 % slow", "settings: rho="],
                          "fallacy-3-homogeneous": ["its clock jumps 24 h ahead"],
                          "locate-hierarchy": ["P1 root e: P3", "1\u20134: LOOKUP e", "e: P2+P3"],
@@ -244,6 +244,10 @@ def check_lessons(roots):
             check(point in words[name], f"{name} does not show '{point}'")
     for name, text in words.items():
         check(not re.search(r"\d{10}", text), f"{name} shows a huge number")
+    check("lies: REPLY 11" not in words["pbft-lying-replica"], "a true reply is called a lie")
+    check("COMMIT" not in texts_of(roots["two-phase-commit-blocks"], "is"), "an earlier transaction's state is drawn")
+    heights = {text.text: float(text.get("y")) for text in roots["consistency-entry"].iter(SVG + "text")}
+    check(heights["SET y b \u21d2 OK"] < heights["FETCH x"], "a request stands beside an answer that came before it")
     check("LEADER" not in words["call-idempotent"], "a lone server is drawn as a leader")
     check("ACK 1" not in words["raft-leader-crash-before-replication"], "the answer to a heartbeat is drawn")
     check(not groups_of(roots["pbft-three-replicas"], "message lost"), "what a lie replaces is drawn as lost")

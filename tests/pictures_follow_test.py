@@ -141,6 +141,12 @@ def check_figure_8(folder):
     assert "broken on purpose: commit-old-term" in words and "SET x 1" in words, words
 
 
+def check_forbidden(folder):
+    """The message that a script forbids is drawn, although the run ends before it arrives."""
+    texts = draw(folder, script_of("pbft-normal-case"), "--break", "no-prepare-phase")[1]
+    assert words_of(texts, "label").count("COMMIT 1") >= 2, texts
+
+
 def check_manual(folder):
     """The manual's pictures of lessons are what the program draws. `can-zones` there is a measurement's."""
     for kept in sorted(SOURCE.glob("docs/pictures/*.svg")):
@@ -159,6 +165,7 @@ def main():
     failures = 0
     with tempfile.TemporaryDirectory() as folder:
         check_figure_8(folder)
+        check_forbidden(folder)
         for name in names:
             for complaint in *check_lesson(folder, name, "--all" in sys.argv), *check_following(folder, name):
                 print(f"{name}: {complaint}", flush=True)

@@ -3,7 +3,15 @@
 
 #include "trace/diagram/diagram_internal.h"
 
-enum { DOT = 4, CLEARANCE = 10, LOST_SHORT = 20, SAG = 16, COLOUR_OF_DATA = 0, COLOUR_IN_CHANNEL = 1 };
+enum {
+    DOT = 4,
+    CLEARANCE = 10,
+    LOST_SHORT = 20,
+    SAG = 16,
+    COLOUR_OF_DATA = 0,
+    COLOUR_IN_CHANNEL = 1,
+    COLOUR_OF_ANSWERS = 6
+};
 
 /* ---- where they run ---- */
 
@@ -153,6 +161,7 @@ void diagram_bend_arrows(struct diagram *diagram)
 
 /* ---- drawing ---- */
 
+/* That of an answer is hollow, since from the back of a room its colour looks like that of data. */
 static void draw_head(FILE *out, const struct diagram_curve *at, uint32_t colour)
 {
     double dx = at->x2 - at->x1, dy = at->y2 - at->y1, length = sqrt(dx * dx + dy * dy);
@@ -160,8 +169,9 @@ static void draw_head(FILE *out, const struct diagram_curve *at, uint32_t colour
         return;
     double ux = dx / length, uy = dy / length;
     double x = at->x2 - ux * DOT, y = at->y2 - uy * DOT;
-    fprintf(out, "<path class=\"f%u\" d=\"M%.1f %.1fL%.1f %.1fL%.1f %.1fZ\"/>", colour, x, y, x - 9 * ux + 3.6 * uy,
-            y - 9 * uy - 3.6 * ux, x - 9 * ux - 3.6 * uy, y - 9 * uy + 3.6 * ux);
+    fprintf(out, "<path class=\"%s%u\" d=\"M%.1f %.1fL%.1f %.1fL%.1f %.1fZ\"/>",
+            colour == COLOUR_OF_ANSWERS ? "back m" : "f", colour, x, y, x - 9 * ux + 3.6 * uy, y - 9 * uy - 3.6 * ux,
+            x - 9 * ux - 3.6 * uy, y - 9 * uy + 3.6 * ux);
 }
 
 static void draw_cross(FILE *out, double x, double y)

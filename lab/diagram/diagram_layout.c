@@ -137,6 +137,7 @@ void diagram_layout_columns(struct diagram *diagram, enum diagram_wrap wrap)
         [WRAP_USUAL] = {26, 21}, [WRAP_WIDE] = {42, 30}, [WRAP_NARROW] = {17, 13}}; /* for few columns, and for many */
     double words[DIAGRAM_LINES_MAX] = {0};
     diagram->caption_width = characters[wrap][diagram->column_count >= MANY_COLUMNS];
+    diagram->caption_width *= wrap == WRAP_WIDE && diagram->column_count == 1 ? 2 : 1;
     for (uint32_t r = 0; r < diagram->row_count; r++) {
         struct diagram_row *row = &diagram->rows[r];
         if (!diagram_has_column(diagram, row->line) || diagram_is_across(diagram, row))

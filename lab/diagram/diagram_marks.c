@@ -85,7 +85,9 @@ static void follow_step(struct diagram *diagram, uint32_t item, struct state *st
         if (name.size == 0 && diagram_state_of(trace_text(trace, deed->name)).size == 0)
             continue;
         draw_state(diagram, step->line, state, diagram_y(diagram, item));
-        if (!diagram_next_word(&name, ',', &state->name) || diagram_is_plain_state(state->name))
+        /* How a transaction ended before the story began is no part of it. */
+        bool over = !diagram->story.inside[item] && diagram_lists(span_string("COMMIT,ABORT"), name);
+        if (over || !diagram_next_word(&name, ',', &state->name) || diagram_is_plain_state(state->name))
             state->name = (struct span){0};
     }
 }

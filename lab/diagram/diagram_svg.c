@@ -331,7 +331,7 @@ static void write_left_out(struct legend *at)
     snprintf(line, sizeof line, "members left out: %u", hidden);
     if (hidden > 0)
         write_entry(at, NULL, line);
-    snprintf(line, sizeof line, "%u of %u runs, by picture{runs}", sheet->run_count, first->options->runs);
+    snprintf(line, sizeof line, "drawn: %u of %u runs", sheet->run_count, first->options->runs);
     if (first->options->runs > sheet->run_count && !first->story.failed)
         write_entry(at, NULL, line);
     if (incomplete)

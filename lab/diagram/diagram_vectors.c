@@ -102,6 +102,6 @@ void diagram_add_vectors(struct diagram *run, struct sketch *sketch)
         words_add_number(&word, run->trace->lines[line].node);
         add_row(&generals, label.text, word.text, SKETCH_BLUE);
     }
-    add_row(&generals, "result, by majority", "vector", SKETCH_GREEN);
-    sketch_remark(sketch, "red: not that member's true value; ?: UNKNOWN");
+    add_row(&generals, "result", "vector", SKETCH_GREEN);
+    sketch_remark(sketch, "red: not that member's true value; ?: UNKNOWN, as nothing has a majority");
 }

@@ -90,7 +90,10 @@ static void write_at_most(struct diagram_pen *pen, const char *class, struct spa
     diagram_add_shortened(pen->diagram, text, &shortened);
     text = words_span(&shortened);
     size_t width = pen->word_max > 0 && pen->width < STORY_LINE_MIN ? STORY_LINE_MIN : pen->width;
-    words_add(&words, span_of(text.data, fitting(text, lines * (width - 2), 0)));
+    size_t size = fitting(text, lines * (width - 2), 0);
+    if (size < text.size && size < width / 2) /* a long word follows, whose beginning says more than nothing */
+        size += 1 + fitting(span_of(text.data + size + 1, text.size - size - 1), width / 2, 0);
+    words_add(&words, span_of(text.data, size));
     words_add_string(&words, words.length < text.size ? " \xe2\x80\xa6" : "");
     diagram_write(pen, class, words_span(&words));
 }

@@ -41,26 +41,28 @@ void diagram_write_rules(FILE *out, const char *rules, bool dark)
 
 enum meaning { CARRIES, WAITS, DECIDES, RECOVERS, PREPARES, REFUSES, ANSWERS, BACKGROUND };
 
-/* The first of these that a name contains gives its meaning; a name with none of them carries data. */
+/* The first of these that a name contains gives its meaning; a name with none of them carries data. "^" stands for the
+ * name's beginning. */
 static const struct {
     enum meaning meaning;
     const char *parts;
 } meanings[] = {
     {BACKGROUND, "BEAT,ROUND_ACK,PONG,STATUS,GOSSIP,SESSION,DIGEST,FOLLOWER,PRE-VOTE"},
-    {CARRIES, "PRE-PREPARE,PRE_PREPARE"},
+    {CARRIES, "PRE-PREPARE,PRE_PREPARE, + ACK"},
     {RECOVERS, "NAK,REPAIR,RECOVER,DECISION_REQUEST,STATE_REQUEST,ROLL,REPLAY,RESEND,EPOCH,CHANGE,FLUSH,PING_REQ,ASK"},
-    {REFUSES, "ABORT,abort,NACK,KILL,FENCED,MISMATCH,REFUSE,FAIL,ORPHAN,DEADLOCK,RESET,STALE,DENIED"},
+    {REFUSES, "ABORT,abort,NACK,KILL,FENCED,MISMATCH,REFUSE,FAIL,ORPHAN,DEADLOCK,RESET,STALE,DENIED,^STOP"},
     {ANSWERS, "VOTE_COMMIT,READY_COMMIT,YES,ACK,ACCEPTED,PROMISE,ANSWER,REPLY,RESULT,HAVE,INSTALLED,STATE,REPORT"},
     {ANSWERS, "RESPONSE,LEARN,ADDRESS,REGISTERED,BLOCK "},
-    {WAITS, "PREPARED,UNDECIDED,WAIT,READY,BLOCKED,TENTATIVE,CANDIDATE,IN "},
+    {WAITS, "PREPARED,UNDECIDED,WAIT,READY,BLOCKED,TENTATIVE,CANDIDATE,^IN ,IN TUNNEL"},
     {PREPARES, "VOTE,PREPARE,PRECOMMIT,ELECTION,MARKER,CHECKPOINT,TOKEN,ORDER,QUERY,HANDOFF,BINDING_UPDATE"},
-    {DECIDES, "COMMIT,DECI,DONE,PERMANENT,LEADER,ELECTED,COORDINATOR,INSTALL,VIEW,PROCESSED"},
+    {DECIDES, "COMMIT,DECI,DONE,PERMANENT,LEADER,ELECTED,COORDINATOR,INSTALL,VIEW,PROCESSED,CLEAR"},
     {BACKGROUND, "PING"},
 };
 
 static bool contains(struct span name, struct span part)
 {
-    for (size_t at = 0; at + part.size <= name.size; at++)
+    bool anchored = diagram_take(&part, "^");
+    for (size_t at = 0; at + part.size <= name.size && (at == 0 || !anchored); at++)
         if (memcmp(name.data + at, part.data, part.size) == 0)
             return true;
     return false;

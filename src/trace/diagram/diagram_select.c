@@ -160,7 +160,7 @@ struct point {
     const struct trace_item *first; /* NULL: there is none */
     uint32_t row;
     uint64_t senders; /* a bit for each, modulo 64 */
-    bool acted, answered;
+    bool acted, stepped, answered;
 };
 
 /* In a story a request stands with what it causes, and an answer with its cause, or with its request where nothing is
@@ -172,7 +172,7 @@ static bool client_joins(const struct diagram *diagram, const struct trace_item 
     if (!diagram->story.told || !diagram_is_mark(item, WORLD_MARK_CLIENT) || diagram_client(trace, item).asks ||
         point->answered)
         return false;
-    if (point->first->kind == TRACE_STEP)
+    if (point->stepped)
         return item->at_ns - point->first->at_ns <= DIAGRAM_STORY_INSTANT_NS;
     return point->row + 1 == rows &&
            diagram_request_of(trace, (uint32_t)(item - trace->items)) == (uint32_t)(point->first - trace->items);
@@ -223,6 +223,7 @@ static uint32_t number_rows(struct diagram *diagram, struct point *points)
             *point = (struct point){.first = item, .row = count++};
         point->senders |= (uint64_t)1 << item->from % 64;
         point->acted |= step_acts(diagram, i);
+        point->stepped |= item->kind == TRACE_STEP;
         point->answered |= diagram_is_mark(item, WORLD_MARK_CLIENT) && !diagram_client(trace, item).asks;
         diagram->row_of[i] = point->row;
     }

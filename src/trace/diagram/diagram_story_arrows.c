@@ -170,11 +170,50 @@ static void take_crash(struct diagram *diagram, uint32_t item, uint32_t sent)
     }
 }
 
+/* A bit for each node, modulo 64, whose answers the script falsifies. */
+static uint64_t find_liars(const struct trace *trace)
+{
+    uint64_t liars = 0;
+    for (const struct trace_item *item = trace->items; item < trace->items + trace->item_count; item++)
+        if (diagram_is_mark(item, WORLD_MARK_FAULT) &&
+            span_equal(trace_text(trace, item->text), span_string("answers")))
+            liars |= UINT64_C(1) << item->node % 64;
+    return liars;
+}
+
+/* What a reply to a gateway says, if a liar has sent it, or else if an honest member has. Empty: it is no such reply.
+ */
+static struct span said_by(const struct trace *trace, uint32_t a, uint64_t liars, bool liar)
+{
+    const struct trace_arrow *arrow = &trace->arrows[a];
+    if ((liars >> trace->items[arrow->send_item].node % 64 & 1) != liar)
+        return (struct span){};
+    return diagram_field(trace_text(trace, trace->deeds[arrow->deed].text), span_string("says"));
+}
+
+/* The trace does not tell which of a liar's replies are false, so it is those that no honest member gives. */
+static bool is_false_reply(const struct trace *trace, uint32_t a, uint64_t liars)
+{
+    struct span said = said_by(trace, a, liars, true);
+    bool contradicted = false;
+    for (uint32_t o = a > LOOK_BACK_MAX ? a - LOOK_BACK_MAX : 0;
+         said.size > 0 && o < trace->arrow_count && o < a + LOOK_BACK_MAX; o++) {
+        struct span honest = said_by(trace, o, liars, false);
+        if (span_equal(honest, said))
+            return false;
+        contradicted |= honest.size > 0;
+    }
+    return contradicted;
+}
+
 static void find_lies(struct diagram *diagram)
 {
     const struct trace *trace = diagram->trace;
+    uint64_t liars = find_liars(trace);
     for (uint32_t a = 0; a < trace->arrow_count; a++) {
         uint32_t d = trace->arrows[a].deed;
+        if (liars != 0 && is_false_reply(trace, a, liars))
+            diagram->story.arrows[a] |= ARROW_LIE;
         if (d > 0 && trace->deeds[d - 1].kind == EFFECT_NOTE &&
             span_equal(trace_text(trace, trace->deeds[d - 1].name), span_string(ATTACK_NOTE)))
             diagram->story.arrows[a] |= ARROW_LIE;
@@ -290,6 +329,12 @@ static bool commits(const struct trace *trace, const struct trace_arrow *arrow)
     return false;
 }
 
+/* What is sent then may be what the script forbids. */
+static bool is_last_instant(const struct trace *trace, uint32_t item)
+{
+    return trace->items[item].at_ns == trace->items[trace->item_count - 1].at_ns;
+}
+
 static bool is_worth_drawing(struct diagram *diagram, uint32_t a)
 {
     const struct trace *trace = diagram->trace;
@@ -324,7 +369,7 @@ static bool is_worth_drawing(struct diagram *diagram, uint32_t a)
         !commits(trace, arrow))
         return false;
     if (!received && (story->arrows[a] & (ARROW_LOST | ARROW_STRUCK | ARROW_UNSENT)) == 0)
-        return false; /* the run ended while it was under way */
+        return story->failed && is_last_instant(trace, arrow->send_item); /* the run ended while it was under way */
     return !is_for_the_dead(trace, arrow) || !others_get_it(trace, arrow);
 }
 
