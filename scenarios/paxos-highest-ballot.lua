@@ -29,11 +29,17 @@ other:is_lost()
 crash("S3")
 crash("S4")
 heal()
-print "S1, S2 and S5 are connected; S3 and S4 are down"
+print "the links are whole again"
 lose "S5 sends PREPARE"
 lose "S2 sends PREPARE"
 restart("S1")
 restart("S5")
+wait "1ms"
+local down = {}
+for node = 1, 5 do
+    down[#down + 1] = not state(node) and "S" .. node or nil
+end
+print("down: " .. table.concat(down, ", "))
 
 wait "S1 leads with term>2"
 ask("S1", "GET x"):answers "two"

@@ -13,6 +13,7 @@ wait "20ms"
 ask("S2", "SET x first"):answers "OK"
 wait "S4 has executed=1"
 attack("S1", "false-checkpoint", 2)                   -- S4 hears the others late
+local had = state(4).executed
 crash("S4")
 for i = 1, 40 do
     ask("S2", "INCR n"):answers(tostring(i))
@@ -21,7 +22,7 @@ wait { "S2 has stable>=32 executed=41", "S3 has stable>=32 executed=41" }
 expect "S2 has accepted=0"                            -- what is below is forgotten
 
 picture { from = "here" }
-print "S4 has missed 40 requests, and S1 lies about its checkpoint"
+print(("S4 has missed %d requests"):format(state(2).executed - had))
 restart("S4")
 local fooled = never "S4 notes adopts the state after"
 wait "S4 receives CHECKPOINT from S1"

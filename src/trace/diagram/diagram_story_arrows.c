@@ -332,7 +332,7 @@ static bool commits(const struct trace *trace, const struct trace_arrow *arrow)
 /* What is sent then may be what the script forbids. */
 static bool is_last_instant(const struct trace *trace, uint32_t item)
 {
-    return trace->items[item].at_ns == trace->items[trace->item_count - 1].at_ns;
+    return trace->items[trace->item_count - 1].at_ns - trace->items[item].at_ns <= DIAGRAM_STORY_INSTANT_NS;
 }
 
 static bool is_worth_drawing(struct diagram *diagram, uint32_t a)
