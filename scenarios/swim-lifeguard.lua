@@ -21,6 +21,6 @@ for _, breaks in ipairs { { "no-local-health", "no-confirmations", "no-buddy" },
         print "P5 has taken all four for dead"
     else
         expect("P5 notes suspects", 0)
-        print "P5 has slowed down, and taken nobody for dead"
+        print "P5 has taken nobody for dead"
     end
 end
