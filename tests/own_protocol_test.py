@@ -145,7 +145,7 @@ LUA_SLIPS = [
     # bounds
     ({"start": "while true do end"}, 1, r"CRASH slip.lua:4: on_start\(\) did not return within 20000000 instructions"),
     ({"start": 'local s = "" while true do s = s .. "x" end'}, 1, "slip.lua:4: .* did not return"),
-    ({"start": 'local s = "x" while true do s = s .. s end'}, 1, "slip.lua:4: .* MiB that all nodes have"),
+    ({"start": 'local s = "x" while true do s = s .. s end'}, 1, "slip.lua:4: .* all nodes have, at most .* MiB"),
     ({"before": "local function down() return 1 + down() end", "start": "down()"}, 1, "slip.lua:2: .* stack overflow"),
     ({"start": LUA_PING, "message": LUA_PING}, 1, "slip.lua:6: .* does every message cause new ones"),
     # other mistakes

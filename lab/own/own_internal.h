@@ -164,7 +164,7 @@ struct own_node {
     bool explored;
     struct buffer state;   /* the language's */
     uint32_t holds, wants; /* ids of packed states; OWN_NOTHING: the one that a handler has left */
-    struct buffer packed;
+    struct buffer packed;  /* for whatever a handler packs */
     struct buffer stable;
     uint32_t stable_holds; /* in an exploration, the id of that */
     struct own_decisions decisions;

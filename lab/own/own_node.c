@@ -6,12 +6,14 @@
 
 #include "base/address_space.h"
 #include "base/array.h"
+#include "base/compare.h"
 #include "base/heap_system.h"
 #include "base/intern.h"
 #include "base/panic.h"
 #include "lab/own/own_internal.h"
 
-enum { HEAP_MIB = 1024, HEAP_PERCENT = 20 };
+/* Where address space is small, the heap grows as far as the rest of a run leaves room. */
+enum { HEAP_MIB = ADDRESS_SPACE_IS_SMALL ? 96 : 1024, HEAP_PERCENT = 20, PACKED_KEPT = 64 << 10 };
 
 static struct own_node **nodes;
 static uint32_t node_count, node_capacity;
@@ -31,8 +33,8 @@ struct heap *own_heap(void)
 void own_lack_room(void)
 {
     invariant(own_calling() != nullptr, "there is memory for the nodes of a protocol");
-    own_misuse("found no memory: the nodes have %zu MiB together for storage, messages and decisions",
-               heap_size(own_heap()) >> 20);
+    own_misuse("found no memory for storage, messages and decisions, for which all nodes have at most %zu MiB",
+               (size_t)smaller(heap_size(own_heap()) >> 20, HEAP_MIB));
 }
 
 /* ---- nodes ---- */
@@ -118,6 +120,8 @@ void own_take_back(struct own_node *node)
 {
     while (node->lent_count > 0)
         heap_free(own_heap(), node->lent[--node->lent_count]);
+    if (node->packed.capacity > PACKED_KEPT)
+        buffer_free(&node->packed);
 }
 
 /* ---- the shelf ---- */

@@ -72,7 +72,7 @@ static void describe(const struct own_lua *lua, int status, struct failure *out)
     out->tag = lua->tag != NULL ? lua->tag : is_in_assert(thread) ? "ASSERT" : "CRASH";
     if (status == LUA_ERRMEM)
         snprintf(out->deed, sizeof out->deed,
-                 "needed more than the %zu MiB that all nodes have together; look for an endless loop or recursion",
+                 "needed more memory than all nodes have, at most %zu MiB; look for an endless loop or recursion",
                  lua->sandbox.memory_max >> 20);
     else if (lua->tag != NULL)
         snprintf(out->deed, sizeof out->deed, "%s", error);

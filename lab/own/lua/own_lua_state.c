@@ -271,9 +271,16 @@ void own_lua_end_writes(lua_State *state, bool undo)
         exchange(state);
         lua_pop(state, 3);
     }
-    if (lua->write_count > ROWS_KEPT) { /* a short list is overwritten, and keeps little garbage alive */
+    if (lua->write_count > ROWS_KEPT) {
         lua_newtable(state);
         lua_rawseti(state, LUA_REGISTRYINDEX, lua->writes);
+    } else if (lua->write_count > 0) { /* or it would keep a state alive after its run */
+        lua_rawgeti(state, LUA_REGISTRYINDEX, lua->writes);
+        for (lua_Integer at = ROW * lua->write_count; at > 0; at--) {
+            lua_pushboolean(state, false);
+            lua_rawseti(state, -2, at);
+        }
+        lua_pop(state, 1);
     }
     lua->write_count = lua->writes_noted = 0;
 }
