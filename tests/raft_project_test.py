@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-# test: long computes unsanitized Project
-# test: extra computes unsanitized timeout=7200 Seeds
+# test: long computes unsanitized
+# test: extra computes unsanitized timeout=7200 --part seeds
 """The term project passes its two solutions, and refuses the skeletons and each typical mistake with a picture."""
 import html
 import os
@@ -67,7 +67,8 @@ class Project(Student):
 
     def test_a_kit_that_outlives_its_crash_gains_nothing(self):
         kit = self.folder / "lockstep_kit.py"
-        kit.write_text(kit.read_text().replace("os._exit(99)", 'self.__emit(["kit", "forks"]); continue'))
+        kit.write_text(kit.read_text().replace("os._exit(99)",
+                                               """self.__write('["kit","forks"]', True); continue"""))
         text = mistaken((SOLUTIONS / "raft.py").read_text(), "vote-not-stored")
         (self.folder / "raft.py").write_text(text.replace('self.load("vote")', 'getattr(self, "vote", None)'))
         self.sim(1, "votes twice.*has crashed", "raft.py", "--stage", "3")
@@ -86,4 +87,4 @@ class Seeds(Student):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(argv=[sys.argv[0], "Seeds" if "--part" in sys.argv else "Project"])

@@ -1,10 +1,11 @@
 #!/usr/bin/python3
-# test: quick computes Python Lua
-# test: long computes unsanitized Others
+# test: quick computes
+# test: long computes unsanitized --part others
 """Programs with a kit run in virtual time: their runs repeat, their crashes lose memory, and their failures shrink."""
 import os
 import re
 import subprocess
+import sys
 import tempfile
 import unittest
 from pathlib import Path
@@ -72,7 +73,7 @@ class Python(Kit):
                  (r'self.elements.update\(', 'print("my words"); self.elements.updat(',
                   r'n\d has exited with status 1.\n  it got: .*"gossip".*my words.*no attribute .updat.'),
                  ("def on_read", "def on_raed", "no method on_read"),
-                 ('"gossip", 100', '"gossip", "soon"', "a time is a number")]
+                 ('"gossip", 100', '5, 100', "A timer's name and a key are strings")]
         for old, new, pattern in cases:
             self.lockstep(0, "wrote", "new", "program", "python")
             self.edit("node.py", old, new)
@@ -149,4 +150,4 @@ class Others(Kit):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(argv=sys.argv[:1] + (["Others"] if "--part" in sys.argv else ["Python", "Lua"]))

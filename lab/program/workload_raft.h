@@ -1,4 +1,4 @@
-/* The term project (docs/laboratory/raft.md): a replicated store on Raft.
+/* The term project (exercises/raft/raft.md): a replicated store on Raft.
  *
  *     workload_raft.c        what the clients ask, and whether the answers are linearizable
  *     workload_raft_watch.c  whether the messages between the nodes keep Raft's rules

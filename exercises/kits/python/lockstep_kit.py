@@ -3,6 +3,7 @@
 Under `lockstep sim --bin` the laboratory provides all of them, so the program runs in virtual time and a seed repeats
 its run. Anywhere else it runs in real time, and its storage is only memory.
 """
+import gc
 import json
 import os
 import random
@@ -13,7 +14,8 @@ from typing import Any
 
 Body = dict[str, Any]
 VIRTUAL = "LOCKSTEP_KIT" in os.environ
-_encode = json.JSONEncoder(separators=(",", ":"), allow_nan=False).encode
+_encode = json.JSONEncoder(separators=(",", ":"), allow_nan=False, check_circular=False).encode
+_decode = json.JSONDecoder().raw_decode
 
 
 class Node:
@@ -23,21 +25,19 @@ class Node:
     nodes: list[str]  # all of them
 
     def send(self, dest: str, body: Body) -> None:
-        self.__emit({"src": self.id, "dest": dest, "body": body})
+        self.__write(_encode({"src": self.id, "dest": dest, "body": body}))
 
     def reply(self, dest: str, request: Body, body: Body) -> None:
         self.send(dest, {**body, "in_reply_to": request["msg_id"]} if "msg_id" in request else body)
 
     def set_timer(self, name: str, milliseconds: float) -> None:
         """on_timer is called once, after that time. Setting a timer again moves it."""
-        if VIRTUAL:
-            self.__emit(["timer", name, milliseconds])
-        else:
-            self.__timers[name] = self.__now + milliseconds
+        self.__timers[name] = self.__now + milliseconds
+        self.__call("timer", name, str(float(milliseconds)))
 
     def cancel_timer(self, name: str) -> None:
         self.__timers.pop(name, None)
-        self.__emit(["timer", name, None])
+        self.__call("timer", name, "null")
 
     def now(self) -> int:
         """In milliseconds."""
@@ -50,7 +50,7 @@ class Node:
     def store(self, key: str, value: Any) -> None:
         """Keeps a copy that survives a crash. It goes through JSON, so a dict's keys become strings. None deletes."""
         self.__stored[key] = _encode(value)
-        self.__emit(["store", key, value])
+        self.__call("store", key, self.__stored[key])
 
     def load(self, key: str, default: Any = None) -> Any:
         value = json.loads(self.__stored.get(key, "null"))
@@ -58,7 +58,7 @@ class Node:
 
     def note(self, text: str) -> None:
         """A remark for traces and pictures."""
-        self.__emit(["note", text])
+        self.__call("note", text, "null")
 
     def on_start(self) -> None:
         """The node starts, or restarts after a crash."""
@@ -76,19 +76,22 @@ class Node:
         self.__lines: list[str] = []
         self.__stored: dict[str, str] = {}
         self.__timers: dict[str, float] = {}
-        self.__output, sys.stdout = sys.stdout, sys.stderr
+        self.__output, sys.stdout = sys.stdout.buffer, sys.stderr
         if VIRTUAL:
             self.__run_in_steps()
         else:
             self.__run_in_real_time()
 
-    def __emit(self, line: Body | list[Any]) -> None:
-        if VIRTUAL or isinstance(line, dict):
-            self.__lines.append(_encode(line) + "\n")
-        if len(self.__lines) > 1000 or line in (["done"], ["kit", "forks"]):
-            self.__output.write("".join(self.__lines))
+    def __write(self, line: str, is_last: bool = False) -> None:
+        self.__lines.append(line + "\n" if line else "")
+        if is_last or len(self.__lines) > 1000:
+            self.__output.write("".join(self.__lines).encode())
             self.__output.flush()
             self.__lines.clear()
+
+    def __call(self, verb: str, name: str, encoded: str) -> None:
+        if VIRTUAL:
+            self.__write(f'["{verb}",{_encode(name)},{encoded}]')
 
     def __step(self, step: Body) -> None:
         self.__now, body = step["now"], step.get("body")
@@ -102,15 +105,16 @@ class Node:
             self.on_start()
         else:
             getattr(self, f"on_{body.get('type')}", self.on_message)(step["src"], body)
-        self.__emit(["done"])
+        self.__write('["done"]' if VIRTUAL else "", is_last=True)
 
     def __run_in_steps(self) -> None:
+        gc.freeze()  # or each child copies all pages that the collector visits
         while (child := os.fork()) != 0:  # each life is a new process, and that is quicker than a new Python
             if (status := os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])) != 99:
                 sys.exit(status if status >= 0 else 128 - status)
-        self.__emit(["kit", "forks"])
+        self.__write('["kit","forks"]', is_last=True)
         for line in sys.stdin.buffer:
-            if "crash" in (step := json.loads(line)):
+            if "crash" in (step := _decode(line.decode())[0]):
                 os._exit(99)
             self.__step(step)
 
