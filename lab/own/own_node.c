@@ -13,7 +13,7 @@
 #include "lab/own/own_internal.h"
 
 /* Where address space is small, the heap grows as far as the rest of a run leaves room. */
-enum { HEAP_MIB = ADDRESS_SPACE_IS_SMALL ? 96 : 1024, HEAP_PERCENT = 20, PACKED_KEPT = 64 << 10 };
+enum { HEAP_MIB = ADDRESS_SPACE_IS_SMALL ? 96 : 1024, HEAP_PERCENT = 8, PACKED_KEPT = 64 << 10 };
 
 static struct own_node **nodes;
 static uint32_t node_count, node_capacity;

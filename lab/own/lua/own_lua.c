@@ -8,7 +8,8 @@
 #include "base/address_space.h"
 #include "base/heap_system.h"
 
-enum { MEMORY_MIB = ADDRESS_SPACE_IS_SMALL ? 96 : 512, MEMORY_PERCENT = 30 }; /* of all nodes together */
+enum { MEMORY_MIB = ADDRESS_SPACE_IS_SMALL ? 96 : 512 };   /* of all nodes together */
+enum { MEMORY_PERCENT = ADDRESS_SPACE_IS_SMALL ? 30 : 8 }; /* under `ulimit -v`, the world needs most */
 enum { STEPS_A_HOOK = 1000, LONG_STRING_SIZE = 1024, BYTES_A_STEP = 64, PLACE_SIZE = OWN_WHY_SIZE / 2 };
 
 /* ---- errors ---- */
