@@ -7,7 +7,7 @@
 #include "base/panic.h"
 #include "lab/program/program_json.h"
 #include "lab/program/program_run.h"
-#include "lab/scenario/scenario_lua.h"
+#include "lab/scenario/scenario_lua_extras.h"
 
 enum { MEMORY_MIB_MAX = 64, STEPS_MAX = 20000000, WHY_SIZE = 600 };
 
@@ -238,6 +238,7 @@ static bool start(struct run *run, uint32_t place)
     node->lua.print = print_line;
     random_seed(&node->dice, node_seed(run, place));
     json_open_lua(node->lua.state);
+    scenario_lua_open_extras(node->lua.state);
     lua_pushcfunction(node->lua.state, begin);
     if (scenario_lua_load(&node->lua, node->lua.state, run->options->words[0], why, sizeof why))
         return call(node, 1);

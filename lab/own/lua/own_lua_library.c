@@ -1,9 +1,9 @@
 /* What protocols have beyond the library of scenarios: next, table.sort and a few constants. A name that is not defined
  * is an error, and not nil. */
-#include <math.h>
 #include <string.h>
 
 #include "lab/own/lua/own_lua.h"
+#include "lab/scenario/scenario_lua_extras.h"
 
 /* Lists have a blank before and after each name. */
 static const struct {
@@ -93,55 +93,6 @@ static int next(lua_State *state)
     return 2;
 }
 
-/* Does the value at the top go before the one below it? */
-static bool goes_before(lua_State *state)
-{
-    scenario_lua_spend(state, 1);
-    if (lua_isnil(state, 2))
-        return lua_compare(state, -1, -2, LUA_OPLT);
-    lua_pushvalue(state, 2);
-    lua_pushvalue(state, -2);
-    lua_pushvalue(state, -4);
-    lua_call(state, 2, 1);
-    bool before = lua_toboolean(state, -1);
-    lua_pop(state, 1);
-    return before;
-}
-
-/* Sorts the values from `first` to before `end`. The table at index 3 takes the first half while both are merged. */
-static void merge_sort(lua_State *state, lua_Integer first, lua_Integer end)
-{
-    lua_Integer half = (end - first) / 2, right = first + half;
-    if (half == 0)
-        return;
-    merge_sort(state, first, right);
-    merge_sort(state, right, end);
-    for (lua_Integer i = 0; i < half; i++) {
-        lua_geti(state, 1, first + i);
-        lua_rawseti(state, 3, i + 1);
-    }
-    for (lua_Integer left = 1; left <= half; lua_settop(state, 3)) {
-        lua_rawgeti(state, 3, left);
-        if (right < end && (lua_geti(state, 1, right), goes_before(state))) {
-            right++;
-        } else {
-            lua_settop(state, 4);
-            left++;
-        }
-        lua_seti(state, 1, first++);
-    }
-}
-
-/* By merging, which is stable. Lua's own draws its pivots from the clock. */
-static int sort(lua_State *state)
-{
-    luaL_checktype(state, 1, LUA_TTABLE);
-    lua_settop(state, 2);
-    lua_newtable(state);
-    merge_sort(state, 1, luaL_len(state, 1) + 1);
-    return 0;
-}
-
 static void print_line(void *context, const char *text, size_t size)
 {
     const struct own_lua *lua = context;
@@ -153,17 +104,10 @@ void own_lua_open_library(lua_State *state)
 {
     static const luaL_Reg walkers[] = {{"pairs", pairs}, {"next", next}, {NULL, NULL}};
     scenario_lua_of(state)->print = print_line;
+    scenario_lua_open_extras(state);
     lua_getglobal(state, "table");
-    lua_pushcfunction(state, sort);
-    lua_setfield(state, -2, "sort");
     make_strict(state, "table.");
     lua_getglobal(state, "math");
-    lua_pushnumber(state, HUGE_VAL);
-    lua_setfield(state, -2, "huge");
-    lua_pushinteger(state, LUA_MAXINTEGER);
-    lua_setfield(state, -2, "maxinteger");
-    lua_pushinteger(state, LUA_MININTEGER);
-    lua_setfield(state, -2, "mininteger");
     make_strict(state, "math.");
     lua_getglobal(state, "string");
     make_strict(state, "string.");

@@ -40,7 +40,7 @@ MISTAKES = {
          '                   {"type": "get_ok", "value": self.values.get(body["key"], "")})\n')]),
     "no-check-of-previous-term": (2, "is committed|logs differ|The value", [
         (' or (index > self.snapshot["index"] and self.term_at(index) != body["prev_log_term"])', "")]),
-    "keeps-conflicting-entries": (2, "its log should be as up to date", [
+    "keeps-conflicting-entries": (2, "without getting further", [
         (' or (index > self.snapshot["index"] and self.term_at(index) != entry["term"])', "")]),
     "old-message-truncates": (2, "without the committed entry|has exited", [
         ('        for entry in body["entries"]:\n',

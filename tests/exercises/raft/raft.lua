@@ -146,9 +146,11 @@ function node:on_append_entries_reply(sender, body)
     if body.success then self.match[sender] = math.max(self.match[sender], body.match_index) end
     self.next[sender] = math.max(self.match[sender], body.match_index) + 1
     if not body.success then self:replicate { sender } end
-    local index, holders = self.match[sender], 1
-    for _, match in pairs(self.match) do holders = holders + (match >= index and 1 or 0) end
-    if 2 * holders > #self.nodes and index > self.commit and self:term_at(index) == self.term then self:apply(index) end
+    local matches = { self:last() }
+    for _, match in next, self.match do table.insert(matches, match) end
+    table.sort(matches)
+    local index = matches[(#matches + 1) // 2]
+    if index > self.commit and self:term_at(index) == self.term then self:apply(index) end
 end
 
 ---- clients ----
