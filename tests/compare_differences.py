@@ -11,7 +11,7 @@ import time
 
 from compare_grammar import FAR_S
 from compare_streams import FAR_MS
-from support.resp import Error
+from support.resp import Error, Map
 
 RULES = collections.defaultdict(list)
 DETOURS = collections.defaultdict(list)
@@ -199,6 +199,15 @@ def unused_idempotence(words, answer):
 def special_ids_of_xread(words, answer):
     """Redis 8 also names "+"."""
     return answer.replace("an ID, '+', or '$'", "an ID or '$'")
+
+
+@rule("XREAD XREADGROUP", only="redis", since=(8, 10))
+def stream_whose_name_reaches_maxsize(words, answer):
+    """Redis lists it without entries."""
+    if b"MAXSIZE" not in words:
+        return answer
+    pairs = zip(answer[::2], answer[1::2]) if isinstance(answer, Map) else answer
+    return [list(pair) for pair in pairs if pair[1]]
 
 
 @detour("GETEX", only="valkey")

@@ -223,6 +223,20 @@ FAMILIES = {
         4 (SORT|SORT|SORT_RO) (list|set|zset) [BY pattern|ALPHA] [LIMIT index index] [{GET (pattern|#)}] \
             [ASC|DESC] [STORE list]
         SORT (list|zset) BY constant [LIMIT index index] [GET pattern] [DESC] STORE list""",
+    "batch": """
+        4 RPUSH list {value}
+        4 LMOVEM list list (LEFT|RIGHT) (LEFT|RIGHT) [(COUNT|EXACTLY) count (OBO|BULK)]
+        MULTI ; BLMOVEM list list (LEFT|RIGHT) (LEFT|RIGHT) 0 [(COUNT|EXACTLY) count (OBO|BULK)] ; EXEC""",
+    "cardinality": """
+        3 SADD set ({name}|{integer})
+        2 SUNIONCARD (1|2 set|3 set set) set [APPROX] [LIMIT count]
+        2 SDIFFCARD (1|2 set|3 set set) set [LIMIT count]""",
+    "cap": """
+        6 XADD stream new_id name value
+        2 XGROUP CREATE stream group 0 MKSTREAM
+        XDEL stream {id}
+        3 XREAD [COUNT count] [MAXCOUNT count] [MAXSIZE (1|60|100|150|300)] STREAMS stream stream (0|id) (0|id)
+        3 XREADGROUP GROUP group consumer [MAXCOUNT count] [MAXSIZE (1|60|100)] STREAMS stream stream (>|0) (>|0)""",
     **compare_streams.FAMILIES,
 }
 
@@ -236,6 +250,9 @@ SINCE = {
     "increx": {"redis": (8, 8)},
     "bitop": {"redis": (8, 2)},
     "tally": {"redis": (8, 8)},
+    "batch": {"redis": (8, 10)},
+    "cardinality": {"redis": (8, 10)},
+    "cap": {"redis": (8, 10)},
     "polygon": {"valkey": (9,)},
 }
 

@@ -49,6 +49,7 @@ enum {
     LEVEL_TOKEN_USES = 12,      /* the use of an etcd token at one node prolongs it at all */
     LEVEL_BRIDGE_STATES = 12,   /* the broker retains the states that bridges publish under $SYS */
     LEVEL_BRIEF_VERSIONS = 12,  /* a compaction keeps what its own revision has put and deleted again */
+    LEVEL_REDIS_8_10 = 12,      /* the commands and options of Redis 8.10, and its payloads and those of Valkey 9.2 */
     LEVEL_NEWEST = 12,
 };
 

@@ -29,10 +29,11 @@ enum {
     OP_TRANSACTIONS_FIRST = 672, /* and LEVEL_TRANSACTIONS */
     OP_WRAPPERS_FIRST = 696,
     OP_WRAPPERS_END = 700,
-    OP_REDIS_8_FIRST = 752,   /* and LEVEL_REDIS_8; ops 768 to 799 are for streams */
-    OP_SHARDS_FIRST = 960,    /* and LEVEL_SHARDS */
-    OP_RESERVES_FIRST = 1088, /* and LEVEL_RESERVES */
-    OP_END = 1152,
+    OP_REDIS_8_FIRST = 752,     /* and LEVEL_REDIS_8; ops 768 to 799 are for streams */
+    OP_SHARDS_FIRST = 960,      /* and LEVEL_SHARDS */
+    OP_RESERVES_FIRST = 1088,   /* and LEVEL_RESERVES */
+    OP_REDIS_8_10_FIRST = 1152, /* and LEVEL_REDIS_8_10 */
+    OP_END = 1216,
 };
 
 enum command_kind {

@@ -18,6 +18,7 @@
     PART(shards)      /* SHARD.…, and what shards must be asked or told first */ \
     PART(block)       /* commands that wait for a key */ \
     PART(consistency) /* reads that this node answers from its own copy */ \
+    PART(fieldsets)   /* HIMPORT (in clients/) */ \
     PART(tx)          /* transactions that stay open or span groups */ \
     PART(multi)       /* MULTI, WATCH and WAIT */ \
     PART(config)      /* CONFIG */ \

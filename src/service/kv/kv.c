@@ -56,6 +56,8 @@ static const kv_function functions[] = {
 
 static bool is_agreed(const struct kv_call *call, uint16_t op)
 {
+    if (op >= OP_REDIS_8_10_FIRST)
+        return kv_has_redis_8_10(call->kv);
     if (op >= OP_SHARDS_FIRST)
         return call->kv->level == 0 || call->kv->level >= (op >= OP_RESERVES_FIRST ? LEVEL_RESERVES : LEVEL_SHARDS);
     if (op >= OP_REDIS_8_FIRST)

@@ -143,6 +143,7 @@ static void probe_list(const struct probed_row *row)
         want_before(row, length, count_at(row, 1, 1));
         break;
     case OP_LMOVE: case OP_RPOPLPUSH: case OP_BLMOVE: case OP_BRPOPLPUSH: case OP_LMPOP: case OP_BLMPOP:
+    case OP_LMOVEM: case OP_BLMOVEM:
         want_ranks(row, 0, 1);
         want_before(row, length, 1);
         break;

@@ -208,7 +208,7 @@ static void restore_groups(struct target *target, struct span key, struct value 
     rdb_write_unsigned(&writer, tag, 1);
     rdb_write_stream_unused(&writer, tag);
     rdb_write_stream_groups(&writer, &row, tag, stream.kv->now_ms);
-    rdb_write_trailer(&writer, 0, tag == RDB_STREAM_5 ? RDB_VERSION_REDIS : RDB_VERSION_WRITTEN);
+    rdb_write_trailer(&writer, 0, tag == RDB_STREAM_5 ? RDB_VERSION_ARRAYS : RDB_VERSION_WRITTEN);
     moving_require_memory(!writer.failed);
     requests_add(&target->writes, "RESTORE %b 0 %b", key, buffer_span(&payload));
     buffer_free(&payload);

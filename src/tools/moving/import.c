@@ -96,8 +96,8 @@ static const struct option options[] = {
     {"accept", 0, OPTION_ON, NULL, OPTION_AT(struct wish, accept),
      .help = "end an import that has not finished, and serve its keys, although some may be missing or stale"},
     {"skip-unsupported", 0, OPTION_ON, NULL, OPTION_AT(struct wish, skip_unsupported),
-     .help = "leave out and list what lockstep cannot hold: arrays, vector sets, modules' keys, databases above 15, "
-             "and functions that are not Lua"},
+     .help = "leave out and list what lockstep cannot hold: arrays, path hashes, vector sets, modules' keys, "
+             "databases above 15, and functions that are not Lua"},
     REMOTE_OPTIONS(struct wish),
     {0}};
 

@@ -19,8 +19,8 @@ static void write_payload(struct rdb_writer *writer, const struct rdb_record *re
     if (only_groups)
         rdb_write_stream_unused(writer, record->tag);
     rdb_write_bytes(writer, only_groups ? record->groups : record->value);
-    /* Only the meaning of the newer types depends on the version. */
-    rdb_write_trailer(writer, 0, record->tag < RDB_HASH_TIMED ? RDB_VERSION_WRITTEN : record->version);
+    /* Of the newer types, only streams come here. */
+    rdb_write_trailer(writer, 0, record->tag < RDB_HASH_TIMED ? RDB_VERSION_WRITTEN : RDB_VERSION_ARRAYS);
 }
 
 static void add_restore(struct batch *batch, const struct rdb_record *record, int64_t deadline_ms, bool only_groups)
@@ -143,7 +143,8 @@ static void add_pieces(struct import *import, const struct rdb_record *record, i
 
 static bool goes_in_pieces(const struct import *import, const struct rdb_record *record)
 {
-    return record->value.size > import->batch.piece_size || rdb_fields_expire(record->tag);
+    return record->value.size > import->batch.piece_size || rdb_fields_expire(record->tag) ||
+           rdb_includes_template(record->tag);
 }
 
 static void refuse_oversized_pieces(const struct batch *batch, const struct rdb_record *record)

@@ -2,6 +2,7 @@
 #include "tools/moving/rdb_file.h"
 
 #include "base/number.h"
+#include "service/kv/dump/rdb_pack.h"
 #include "tools/moving/unsupported.h"
 #include "service/kv/dump/rdb_foreign.h"
 
@@ -38,15 +39,21 @@ static void read_head(struct rdb_file *file)
     file->reader = (struct rdb_reader){.rest = file->bytes, .version = version_of(file->bytes)};
     file->checksum = file->summed = file->released = 0;
     file->db = file->metadata_keys = 0;
+    map_clear(&file->templates);
+    buffer_clear(&file->template_names);
     (void)rdb_read_bytes(&file->reader, HEAD_SIZE);
+    if (file->bytes.size >= HEAD_SIZE && memcmp(file->bytes.data, "VCS", 3) == 0)
+        moving_fail("%s was compressed by Valkey. Unpack it: tail -c +8 FILE | %s -d | lockstep import -", file->name,
+                    file->bytes.data[4] == 1 ? "lz4" : "zstd");
     if (file->reader.version == 0)
         moving_fail("%s is no RDB file and no append-only file: it begins with %s. Unpack one that is packed: zcat "
                     "FILE | lockstep import -",
                     file->name,
                     moving_quoted(span_of(file->bytes.data, file->bytes.size < 16 ? file->bytes.size : 16)));
     if (!rdb_version_is_known(file->reader.version))
-        moving_fail("%s is of RDB version %u; known are those up to %d (Redis 8.8), and Valkey's %d (Valkey 9.1)",
-                    file->name, file->reader.version, RDB_VERSION_REDIS, RDB_VERSION_VALKEY);
+        moving_fail(
+            "%s is of RDB version %u; known are those up to %d (Redis 8.10), and Valkey's up to %d (Valkey 9.2)",
+            file->name, file->reader.version, RDB_VERSION_TEMPLATES, RDB_VERSION_PATHS);
 }
 
 static void require_sound(const struct rdb_file *file, const struct span *key)
@@ -127,6 +134,59 @@ static void read_library(struct rdb_file *file, struct rdb_record *record)
     require_sound(file, NULL);
 }
 
+/* --- templates --- */
+
+static bool has_templates(const struct rdb_reader *reader)
+{
+    return reader->version >= RDB_VERSION_TEMPLATES && !rdb_version_is_of_valkey(reader->version);
+}
+
+/* Passes over so many strings, and returns all from `begin` to their end. */
+static struct span skip_strings(struct rdb_reader *reader, struct span begin, uint64_t count)
+{
+    for (; count > 0 && !reader->failed; count--)
+        rdb_skip_string(reader);
+    return span_of(begin.data, begin.size - reader->rest.size);
+}
+
+static void read_template(struct rdb_file *file)
+{
+    uint32_t *place = map_at(&file->templates, rdb_read_length(&file->reader));
+    struct span names = file->reader.rest;
+    names = skip_strings(&file->reader, names, rdb_read_length(&file->reader));
+    moving_require_memory(place != NULL);
+    *place = (uint32_t)(file->template_names.size / sizeof names);
+    moving_require_memory(buffer_append(&file->template_names, &names, sizeof names));
+}
+
+static uint64_t id_in_listpack(struct rdb_reader reader, struct buffer *scratch)
+{
+    struct rdb_pack pack = rdb_pack_open(rdb_read_string(&reader, scratch), PACK_LISTPACK);
+    return (uint64_t)rdb_pack_integer(&pack);
+}
+
+/* Passes over a value that refers to a template, and returns a reader of it as DUMP has it, with the template. */
+static struct rdb_reader include_template(struct rdb_file *file, struct rdb_record *record)
+{
+    static const uint8_t names_are_counted = 1;
+    struct rdb_reader *reader = &file->reader;
+    struct buffer *included = &file->included;
+    bool is_packed = record->tag == RDB_HASH_REFERRING_LISTPACK;
+    uint32_t place = map_get(&file->templates, is_packed ? id_in_listpack(*reader, included) : rdb_read_length(reader));
+    rdb_require(reader, place != MAP_NONE);
+    require_sound(file, &record->name);
+    struct span names = ((const struct span *)(const void *)file->template_names.data)[place];
+    uint64_t count = is_packed ? 1 : rdb_read_length(&(struct rdb_reader){.rest = names});
+    struct span values = skip_strings(reader, reader->rest, count);
+    require_sound(file, &record->name);
+    buffer_clear(included);
+    moving_require_memory(buffer_append(included, &names_are_counted, 1) &&
+                          buffer_append(included, names.data, names.size) &&
+                          buffer_append(included, values.data, values.size));
+    record->tag = is_packed ? RDB_HASH_TEMPLATE_LISTPACK : RDB_HASH_TEMPLATE;
+    return (struct rdb_reader){.rest = buffer_span(included), .version = reader->version};
+}
+
 /* --- keys --- */
 
 struct measuring {
@@ -169,7 +229,9 @@ static bool name_foreign(struct rdb_record *record, struct rdb_reader reader)
     if (foreign == FOREIGN_MODULE)
         snprintf(record->unsupported, sizeof record->unsupported, UNSUPPORTED_MODULE, rdb_module_name(reader, module));
     else if (foreign != FOREIGN_NOT)
-        strcpy(record->unsupported, foreign == FOREIGN_ARRAY ? UNSUPPORTED_ARRAY : UNSUPPORTED_VECTOR_SET);
+        strcpy(record->unsupported, foreign == FOREIGN_ARRAY       ? UNSUPPORTED_ARRAY
+                                    : foreign == FOREIGN_PATH_HASH ? UNSUPPORTED_PATH_HASH
+                                                                   : UNSUPPORTED_VECTOR_SET);
     return foreign != FOREIGN_NOT;
 }
 
@@ -195,6 +257,11 @@ static bool read_key(struct rdb_file *file, struct rdb_record *record)
     record->name = rdb_read_string(reader, &file->scratch);
     record->db = file->db;
     require_sound(file, NULL);
+    struct rdb_reader included;
+    if (has_templates(reader) && (record->tag == RDB_HASH_REFERRING_LISTPACK || record->tag == RDB_HASH_REFERRING)) {
+        included = include_template(file, record);
+        reader = &included;
+    }
     if (rdb_type_of(record->tag, record->version) == TYPE_COUNT && rdb_foreign_of(record->tag, *reader) == FOREIGN_NOT)
         moving_fail("%s is damaged or too new: the type %u before byte %zu is unknown", file->name, record->tag,
                     rdb_file_position(file));
@@ -202,6 +269,7 @@ static bool read_key(struct rdb_file *file, struct rdb_record *record)
     if (reader->failed && record->unsupported[0] != '\0')
         moving_fail("the key %s %s, and it cannot be skipped: %s is damaged, or does not say where that value ends",
                     moving_quoted(record->name), record->unsupported, file->name);
+    file->reader.failed |= reader->failed;
     require_sound(file, &record->name);
     if (record->db >= KV_DATABASES)
         strcpy(record->unsupported, UNSUPPORTED_DATABASE);
@@ -257,8 +325,12 @@ static bool read_preface(struct rdb_file *file, struct rdb_record *out)
         skip_module_data(file);
         return true;
     }
-    if (out->tag == RDB_SLOT_IMPORT && reader->version == RDB_VERSION_VALKEY) {
+    if (out->tag == RDB_SLOT_IMPORT && rdb_version_is_of_valkey(reader->version)) {
         skip_slot_import(file);
+        return true;
+    }
+    if (out->tag == RDB_TEMPLATE && has_templates(reader)) {
+        read_template(file);
         return true;
     }
     if (out->tag != RDB_KEY_METADATA || !rdb_version_is_of_redis_8(reader->version))
@@ -306,6 +378,7 @@ int64_t rdb_file_saved_s(struct span bytes)
 void rdb_file_open(struct rdb_file *file, const char *name, struct span bytes)
 {
     *file = (struct rdb_file){.name = name, .bytes = bytes, .scratch.heap = moving_heap()};
+    file->templates.heap = file->template_names.heap = file->included.heap = moving_heap();
     read_head(file);
 }
 
@@ -318,4 +391,7 @@ void rdb_file_rewind(struct rdb_file *file)
 void rdb_file_close(struct rdb_file *file)
 {
     buffer_free(&file->scratch);
+    map_free(&file->templates);
+    buffer_free(&file->template_names);
+    buffer_free(&file->included);
 }

@@ -3,6 +3,7 @@
 #ifndef LOCKSTEP_CLI_MOVING_RDB_FILE_H
 #define LOCKSTEP_CLI_MOVING_RDB_FILE_H
 
+#include "base/map.h"
 #include "tools/common/moving.h"
 #include "service/kv/dump/rdb_value.h"
 #include "service/kv/kv.h"
@@ -35,6 +36,9 @@ struct rdb_file {
     struct span bytes;
     struct rdb_reader reader;
     struct buffer scratch;
+    struct map templates;         /* from their ids to their places in `template_names` */
+    struct buffer template_names; /* struct span: a count and so many strings, in the file */
+    struct buffer included;       /* the last value that has referred to a template, with that included */
     int64_t db;
     bool again; /* this is the second reading, which tells of what it passes over */
     size_t summed, released;

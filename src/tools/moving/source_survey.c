@@ -44,6 +44,7 @@ static void note_type(struct looking *looking, int64_t db, struct span key, cons
     snprintf(why, sizeof why, UNSUPPORTED_MODULE, type);
     unsupported_key(looking->list, db, key,
                     strcmp(type, "array") == 0       ? UNSUPPORTED_ARRAY
+                    : strcmp(type, "pathhash") == 0  ? UNSUPPORTED_PATH_HASH
                     : strcmp(type, "vectorset") == 0 ? UNSUPPORTED_VECTOR_SET
                                                      : why);
 }

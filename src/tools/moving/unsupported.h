@@ -20,6 +20,7 @@ void unsupported_database(struct unsupported *list, int64_t db, int64_t count);
 void unsupported_refuse(const struct unsupported *list);
 
 #define UNSUPPORTED_ARRAY "is an array"
+#define UNSUPPORTED_PATH_HASH "is a path hash"
 #define UNSUPPORTED_VECTOR_SET "is a vector set"
 #define UNSUPPORTED_MODULE "has a module's type, %s"
 #define UNSUPPORTED_DATABASE "is beyond the databases of lockstep, 0 to 15"

@@ -6,6 +6,8 @@
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
 
+enum { BLMOVEM_TIMEOUT_PLACE = 4 };
+
 static int64_t timeout_of(struct span text, int64_t unit_ns)
 {
     const double endless_ns = 1e18;
@@ -31,8 +33,12 @@ static void read_stream_options(struct span_words *words)
 static void read_timeout(struct span_words *words)
 {
     struct span rest = words->counts_keys ? words->before : words->after, last = {0};
-    for (struct span word; argument_next(&rest, &word);)
+    uint32_t left = words->op == OP_BLMOVEM ? BLMOVEM_TIMEOUT_PLACE : UINT32_MAX;
+    struct span word;
+    while (left-- > 0 && argument_next(&rest, &word))
         last = word;
+    if (argument_next(&rest, &word) && front_same(word, "exactly"))
+        (void)argument_next(&rest, &words->group);
     words->timeout_ns = timeout_of(last, NS_PER_S);
     words->is_sound = !words->counts_keys && !words->moves &&
                       (words->timeout_ns != INT64_MAX || span_equal(last, span_string("0")));
@@ -68,7 +74,7 @@ bool span_words_read(struct span_words *words, struct heap *heap, struct span en
     uint16_t op = words->op = command.op;
     words->flags = command.flags & (uint16_t)~KV_FLAG_FOLLOWS;
     words->counts_keys = op == OP_BLMPOP || op == OP_BZMPOP;
-    words->moves = op == OP_BLMOVE || op == OP_BRPOPLPUSH;
+    words->moves = op == OP_BLMOVE || op == OP_BLMOVEM || op == OP_BRPOPLPUSH;
     words->reads_streams = op == OP_XREAD || op == OP_XREADGROUP;
     words->kind = op == OP_XREAD                                              ? READY_KIND_STREAM
                   : op == OP_XREADGROUP                                       ? READY_KIND_GROUP
@@ -119,7 +125,8 @@ bool span_words_encode(const struct span_words *words, bool all, struct buffer *
 bool span_words_ask(const struct span_words *words, const struct awaited_key *key, struct span timeout,
                     struct buffer *out)
 {
-    struct span id = words->reads_streams ? key->id : span_string(timeout.size > 0 ? READY_FOR_MANY : "");
+    bool for_many = timeout.size > 0 && words->group.size == 0;
+    struct span id = words->reads_streams ? key->id : span_string(for_many ? READY_FOR_MANY : "");
     const struct span arguments[READY_ARGUMENTS] = {key->name, span_string(words->kind), timeout,
                                                     id,        words->group,             words->consumer};
     size_t at = out->size;
@@ -135,6 +142,8 @@ bool span_words_ask(const struct span_words *words, const struct awaited_key *ke
  * option, and the last of several timeouts counts. */
 static uint32_t place_of_timeout(struct command command, bool by_option, bool reads_streams)
 {
+    if (command.op == OP_BLMOVEM)
+        return BLMOVEM_TIMEOUT_PLACE;
     if (!by_option && !reads_streams)
         return command.op == OP_BLMPOP || command.op == OP_BZMPOP ? 0 : command.argc - 1;
     uint32_t found = command.argc, next_option = reads_streams ? 0 : 1;

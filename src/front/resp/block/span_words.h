@@ -20,7 +20,7 @@ struct span_words {
     uint16_t op, flags;
     const char *kind;            /* READY_KIND_… */
     struct span before, after;   /* the arguments around the keys, without their number and their ids */
-    struct span group, consumer; /* of XREADGROUP */
+    struct span group, consumer; /* of XREADGROUP; the first is also the count of BLMOVEM with EXACTLY */
     int64_t timeout_ns;          /* INT64_MAX: for ever */
     bool counts_keys, moves, reads_streams, claims;
     bool is_sound;  /* the service would find nothing wrong with the arguments */

@@ -1,6 +1,7 @@
 /* Commands about the connection itself: PING ECHO HELLO SELECT RESET QUIT READONLY READWRITE. Texts and shapes are
  * those of Redis 7.0. */
 #include "base/number.h"
+#include "front/resp/clients/clients_fieldsets.h"
 #include "front/resp/clients/clients_state.h"
 #include "front/resp/cluster/cluster.h"
 #include "front/resp/consistency/consistency.h"
@@ -126,6 +127,7 @@ void front_reset(struct front_call *call, struct buffer *reply)
     tx_abandon(connection);
     front_untie(connection);
     listener_free(connection);
+    client_fieldsets_free(connection);
     connection->resp3 = false;
     consistency_reset(connection);
     connection->caller.db = 0;

@@ -99,6 +99,8 @@ static enum front_outcome submit(struct front_call *call)
             return outcome;
     }
     uint64_t size = laid_out.size > 0 ? laid_out.size : front_encoded_size(&call->words, 1);
+    if (call->spec->op == OP_HIMPORT_SET)
+        size += ARGUMENT_HEADER_SIZE + front_carried_fields(call).size;
     if (size > front->access.command_bytes_max)
         return too_large(call);
     if (!read && !tried && !front_is_admitted(connection, group, size))

@@ -259,6 +259,8 @@ bool front_encode(struct buffer *out, uint16_t op, uint16_t flags, const struct 
 bool front_encode_call(struct buffer *out, const struct front_call *call);
 /* Takes off such a command what its client has not said. */
 void front_script_strip(struct command *command);
+/* The argument that HIMPORT SET takes along. */
+struct span front_carried_fields(const struct front_call *call);
 bool front_runs_script(const struct command_spec *spec);
 
 enum front_outcome front_execute_plain(struct front_call *call, front_plain *plain);

@@ -3,12 +3,12 @@
 
 #include "front/resp/core/front_wrapper.h"
 
-/* Scripts and wrappers take their user along. */
+/* Scripts and wrappers take their user along, and HIMPORT SET its fields. */
 static bool is_plain(const struct preview *preview)
 {
     const struct command_spec *spec = preview->spec;
     return spec != NULL && spec->kind != COMMAND_FRONT && command_arity_suits(spec, preview->words.count) &&
-           !front_runs_script(spec) && !front_wrapper_encodes(spec->op);
+           !front_runs_script(spec) && !front_wrapper_encodes(spec->op) && spec->op != OP_HIMPORT_SET;
 }
 
 void preview_find_subcommand(struct preview *preview)

@@ -206,7 +206,7 @@ void front_script_strip(struct command *command)
 {
     int count = ((command->flags & KV_FLAG_BORDERS) != 0) + ((command->flags & KV_FLAG_RIGHTS) != 0);
     if (!front_runs_script(command_by_op(command->op))) /* others have another use for such a flag */
-        return;
+        count = command->op == OP_HIMPORT_SET;
     for (; count > 0 && command->argc > 0; count--, command->argc--)
         (void)directory_borders_take(&command->arguments);
 }

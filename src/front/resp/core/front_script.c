@@ -1,9 +1,11 @@
 /* Encodes a client's command for the service. One that runs a script takes the groups' borders and its user's rights
- * along, also inside a command that wraps it. */
+ * along, also inside a command that wraps it, and HIMPORT SET the fields of its fieldset. */
+#include "front/resp/clients/clients_fieldsets.h"
 #include "front/resp/core/front_wrapper.h"
 #include "node/node_topics.h"
 #include "service/directory/directory_borders.h"
 #include "service/kv/route/kv_spool.h"
+#include "service/kv/types/hash/fieldsets.h"
 
 /* A script that declares keys runs in the group of one of them, and `default` knows its own borders. */
 static struct span borders_of(const struct front_call *call, uint8_t out[BORDERS_SIZE_MAX])
@@ -51,6 +53,27 @@ static bool script_encode(struct buffer *out, const struct front_call *call)
     return true;
 }
 
+struct span front_carried_fields(const struct front_call *call)
+{
+    const struct client_fieldsets *own = client_fieldsets_of(call->connection);
+    bool is_foreseen = own->foresees && front_multi_open(call->connection);
+    return fieldsets_find(buffer_span(is_foreseen ? &own->foreseen : &own->sets), call_argument(call, 3));
+}
+
+static bool import_encode(struct buffer *out, const struct front_call *call, uint16_t flags)
+{
+    struct span fields = front_carried_fields(call);
+    uint64_t size = front_encoded_size(&call->words, 1) + ARGUMENT_HEADER_SIZE + fields.size;
+    if (size > call->front->access.command_bytes_max || !buffer_reserve(out, (size_t)size))
+        return false;
+    size_t at = command_begin(out, call->spec->op, flags, call->words.count);
+    for (uint32_t i = 1; i < call->words.count; i++)
+        (void)command_argument(out, call_argument(call, i));
+    (void)command_argument(out, fields);
+    command_end(out, at);
+    return true;
+}
+
 static bool wrapper_encode(struct buffer *out, const struct front_call *call)
 {
     struct front_call inner = *call;
@@ -80,5 +103,7 @@ bool front_encode_call(struct buffer *out, const struct front_call *call)
     if (front_wrapper_encodes(call->spec->op))
         return wrapper_encode(out, call);
     uint16_t flags = front_flags(call->connection) | (call->connection->of_route ? flags_of_parts(call) : 0);
+    if (call->spec->op == OP_HIMPORT_SET)
+        return import_encode(out, call, flags);
     return front_encode(out, call->spec->op, flags, &call->words, 1);
 }

@@ -2,6 +2,7 @@
  *
  * This file names all of them, so nothing that they use may call it. The others look commands up through `struct
  * front`, which gets these two functions when it is made. */
+#include "front/resp/clients/clients_fieldsets.h"
 #include "front/resp/cluster/cluster.h"
 #include "front/resp/consistency/consistency.h"
 #include "front/resp/info/front_clock.h"
@@ -40,6 +41,9 @@ static const struct {
     {OP_CLIENT_INFO, front_client_info},
     {OP_CLIENT_CAPA, front_client_capa},
     {OP_CLIENT_HELP, front_client_help},
+    {OP_HIMPORT_PREPARE, front_himport},
+    {OP_HIMPORT_DISCARD, front_himport},
+    {OP_HIMPORT_DISCARDALL, front_himport},
     {OP_INFO, front_info},
     {OP_COMMAND, front_command},
     {OP_COMMAND_COUNT, front_command_count},

@@ -93,6 +93,16 @@ static void a_capability_is_kept(void **state)
     assert_true(client_wishes_of(client)->takes_redirects);
 }
 
+static void fieldsets_are_kept(void **state)
+{
+    (void)state;
+    client_ask(&world, client, "HIMPORT PREPARE p a\r\n", "+OK\r\n");
+    testing_pack(&world, &packed);
+    restart();
+    client_ask(&world, client, "HIMPORT DISCARD p\r\n", ":1\r\n");
+    assert_false(client_wishes_of(client)->takes_redirects);
+}
+
 static void damage_is_refused(void **state)
 {
     (void)state;
@@ -118,6 +128,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_wait_keeps_what_is_left_of_its_time, begin, end),
         cmocka_unit_test_setup_teardown(a_transaction_that_publishes_still_waits_for_subscribers, begin, end),
         cmocka_unit_test_setup_teardown(a_capability_is_kept, begin, end),
+        cmocka_unit_test_setup_teardown(fieldsets_are_kept, begin, end),
         cmocka_unit_test_setup_teardown(damage_is_refused, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

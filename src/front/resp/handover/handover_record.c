@@ -1,4 +1,5 @@
 /* The fields of one connection (handover_format.h). */
+#include "front/resp/clients/clients_fieldsets.h"
 #include "front/resp/clients/clients_state.h"
 #include "front/resp/consistency/consistency.h"
 #include "front/resp/consistency/read_session.h"
@@ -155,6 +156,18 @@ static void packing_login(struct packing *packing, struct connection *connection
         packing->failed = !connection_log_in(connection, user, hash);
 }
 
+static bool has_fieldsets(const struct connection *connection)
+{
+    return client_fieldsets_of(connection)->sets.size > 0 || client_fieldsets_of(connection)->foresees;
+}
+
+static void packing_fieldsets(struct packing *packing, struct client_fieldsets *own)
+{
+    packing_buffer(packing, &own->sets, 0);
+    own->foresees = packing_flag(packing, own->foresees);
+    packing_buffer(packing, &own->foreseen, 0);
+}
+
 /* These fields are left out unless the connection has a use for them or for a later one, so that a build without them
  * can take over all others. */
 static void packing_session(struct packing *packing, struct connection *connection)
@@ -165,7 +178,7 @@ static void packing_session(struct packing *packing, struct connection *connecti
         return;
     }
     if (!reads(packing) && chosen.kind == CONSISTENCY_DEFAULT && connection->consistency != CONSISTENCY_SESSION &&
-        !client_wishes_of(connection)->takes_redirects)
+        !client_wishes_of(connection)->takes_redirects && !has_fieldsets(connection))
         return;
     struct buffer token = {.heap = connection->front->heap};
     chosen.kind = (enum consistency_kind)packing_number(packing, chosen.kind, CONSISTENCY_EVENTUAL);
@@ -202,7 +215,10 @@ void packing_connection(struct packing *packing, struct connection *connection)
         connection->share.owed = connection->output.size;
     packing_login(packing, connection);
     packing_session(packing, connection);
-    if (reads(packing) ? packing->in.size > 0 : client_wishes_of(connection)->takes_redirects) /* optional too */
-        client_wishes_of(connection)->takes_redirects = packing_flag(packing, true);
+    struct client_wishes *wishes = client_wishes_of(connection);
+    if (reads(packing) ? packing->in.size > 0 : wishes->takes_redirects || has_fieldsets(connection)) /* optional too */
+        wishes->takes_redirects = packing_flag(packing, wishes->takes_redirects);
+    if (reads(packing) ? packing->in.size > 0 : has_fieldsets(connection))
+        packing_fieldsets(packing, client_fieldsets_of(connection));
     consistency_review(connection);
 }

@@ -6,6 +6,7 @@
 #include "front/resp/tx/drive/drive.h"
 #include "front/resp/tx/tx.h"
 #include "service/kv/tx/tx_words.h"
+#include "service/kv/types/stream/stream_caps.h"
 
 enum { TX_DEPTH_MAX = 32 };
 /* A part outlasts its front's patience by so much, since a step that was begun in time may still be on its way. */
@@ -46,7 +47,8 @@ enum join {
 struct route {
     uint32_t party;
     enum join join;
-    uint32_t pieces; /* of its command, in the first of them */
+    uint32_t pieces;         /* of its command, in the first of them */
+    struct stream_caps caps; /* of XREAD, there too */
 };
 
 enum job {
@@ -270,6 +272,8 @@ struct uncut {
     uint32_t option_count;
 };
 struct uncut cut_begin(const struct command *command);
+/* None for a command that reads no streams. */
+struct stream_caps cut_caps_of(const struct uncut *uncut);
 /* Appends, as one argument, the piece for the next key. False: the heap is full. */
 bool cut_piece(struct uncut *uncut, struct buffer *out);
 /* The first answer to a piece that is an error, or nothing. */

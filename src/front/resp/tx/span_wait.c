@@ -114,7 +114,7 @@ enum front_outcome span_wait_call(struct front_call *call)
         return front_group_error(call, no_memory);
     }
     connection_slot(connection, sequence)->only_reads = call->spec->kind == COMMAND_READ;
-    if (call->spec->op == OP_BLMOVE || call->spec->op == OP_BRPOPLPUSH)
+    if (call->spec->op == OP_BLMOVE || call->spec->op == OP_BLMOVEM || call->spec->op == OP_BRPOPLPUSH)
         shard_usage_note_command(call->front, buffer_span(&connection->blocking));
     connection->barrier = true;
     connection->blocks = front_may_block(call, 0); /* what blocks also waits through an outage */

@@ -1,5 +1,6 @@
 /* Commands that treat each of their keys alone, such as MGET, MSET, DEL and XREAD. In a sharded cluster they are cut
  * into one piece for each key, so that no value travels between shards. The front joins the answers. */
+#include "base/number.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/tx/coordinator.h"
 
@@ -28,6 +29,30 @@ struct uncut cut_begin(const struct command *command)
     return (struct uncut){.command = command, .keys = command->arguments};
 }
 
+struct stream_caps cut_caps_of(const struct uncut *uncut)
+{
+    struct stream_caps caps = {0};
+    for (struct span rest = uncut->options, word; argument_next(&rest, &word);) {
+        int64_t *cap = front_same(word, "maxcount")  ? &caps.count_max
+                       : front_same(word, "maxsize") ? &caps.size_max
+                                                     : NULL;
+        if (front_same(word, "group") && argument_next(&rest, &word))
+            (void)argument_next(&rest, &word);
+        else if (cap != NULL && argument_next(&rest, &word))
+            (void)number_parse_i64(word, cap);
+    }
+    return caps;
+}
+
+/* What XREAD finds beyond its caps is dropped when the pieces are joined, but XREADGROUP would have delivered it. */
+static enum join join_of_streams(const struct command *command)
+{
+    struct uncut uncut = cut_streams(command);
+    struct stream_caps caps = cut_caps_of(&uncut);
+    bool needs_whole = command->op == OP_XREADGROUP && (caps.count_max > 0 || caps.size_max > 0);
+    return uncut.keys.size > 0 && !needs_whole ? JOIN_STREAMS : JOIN_NOT;
+}
+
 enum join cut_join_of(const struct command *command)
 {
     switch (command->op) {
@@ -42,7 +67,7 @@ enum join cut_join_of(const struct command *command)
         return JOIN_SUM;
     case OP_XREAD:
     case OP_XREADGROUP:
-        return cut_streams(command).keys.size > 0 ? JOIN_STREAMS : JOIN_NOT;
+        return join_of_streams(command);
     default:
         return JOIN_NOT;
     }
@@ -89,19 +114,44 @@ struct span cut_first_error(struct coordinator *coordinator)
     return (struct span){0};
 }
 
+/* Appends the key of the one stream in an answer, and those of its entries that the caps allow. */
+static bool append_capped(struct buffer *out, struct span answer, struct stream_caps *caps)
+{
+    struct span stream = resp_elements(answer), rest = tx_text_begins(answer, "%") ? stream : resp_elements(stream);
+    (void)resp_next(&rest);
+    struct span entries = resp_elements(rest);
+    size_t head_size = stream.size - rest.size, size = 0, before = out->size;
+    int64_t count = caps->count, size_before = caps->size;
+    caps->size += (int64_t)head_size;
+    for (struct span left = entries, entry; !stream_caps_are_reached(caps) && (entry = resp_next(&left)).size > 0;) {
+        caps->count++;
+        caps->size += (int64_t)entry.size;
+        size += entry.size;
+    }
+    bool whole = size == 0 ||
+                 (buffer_append(out, stream.data, head_size) && reply_array(out, (uint64_t)(caps->count - count)) &&
+                  buffer_append(out, entries.data, size));
+    caps->size = size_before + (int64_t)(out->size - before);
+    return whole;
+}
+
 /* `shape` is the answer for a stream that has something, or else any. Without memory it appends nothing. */
 static void join_streams(struct coordinator *coordinator, const struct route *first, struct buffer *out)
 {
     struct buffer streams = {.heap = out->heap};
     struct span shape = {0}, error = {0};
     uint64_t count = 0;
-    bool whole = true;
+    struct stream_caps caps = first->caps;
+    bool whole = true, is_capped = caps.count_max > 0 || caps.size_max > 0;
     for (const struct route *route = first; route < first + first->pieces; route++) {
         struct span answer = cut_take_answer(&coordinator->parties[route->party]), stream = resp_elements(answer);
         error = error.size == 0 && tx_text_begins(answer, "-") ? answer : error;
         shape = count == 0 ? answer : shape;
-        count += stream.size > 0;
-        whole = whole && answer.size > 0 && buffer_append(&streams, stream.data, stream.size);
+        size_t before = streams.size;
+        whole = whole && answer.size > 0 &&
+                (is_capped && stream.size > 0 ? append_capped(&streams, answer, &caps)
+                                              : buffer_append(&streams, stream.data, stream.size));
+        count += streams.size > before;
     }
     if (error.size > 0 || (whole && count == 0))
         (void)reply_append(out, error.size > 0 ? error : shape);

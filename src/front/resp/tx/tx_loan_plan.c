@@ -148,6 +148,13 @@ static struct wanted end_of_multipop(const struct command *command)
     return one_end(front_same(side, "right") || front_same(side, "max"), count);
 }
 
+/* source destination side side [timeout] [COUNT|EXACTLY count order] */
+static uint64_t count_of_batch(const struct command *command)
+{
+    uint64_t count;
+    return front_number(argument_at(command, command->op == OP_BLMOVEM ? 6 : 5), &count) ? count : 1;
+}
+
 /* If the option is malformed, COPY does not look for its destination. */
 static uint32_t database_of_copy(const struct command *command)
 {
@@ -174,6 +181,9 @@ static struct wanted wanted_by(const struct command *command, bool first)
     case OP_LMOVE:
     case OP_BLMOVE:
         return one_end(front_same(argument_at(command, 2), "right"), first);
+    case OP_LMOVEM:
+    case OP_BLMOVEM:
+        return one_end(front_same(argument_at(command, 2), "right"), first ? count_of_batch(command) : 0);
     case OP_RPOPLPUSH:
     case OP_BRPOPLPUSH:
         return one_end(true, first);

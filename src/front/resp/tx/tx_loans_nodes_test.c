@@ -170,6 +170,8 @@ static void one_element_moves_and_not_its_list_or_set(void **state)
     both_cheaply("RPOPLPUSH {a}1 {c}new");
     both_cheaply("BLMOVE {a}1 {b}2 RIGHT LEFT 1");
     both_cheaply("BRPOPLPUSH {b}2 {a}1 1");
+    both_cheaply("LMOVEM {a}1 {b}2 RIGHT RIGHT COUNT 3 OBO");
+    both_cheaply("BLMOVEM {b}2 {a}1 LEFT LEFT 1 EXACTLY 2 BULK");
     both_cheaply("LMOVE {b}2 {a}3 LEFT LEFT");
     both_cheaply("LMPOP 3 {c}none {a}1 {b}2 RIGHT COUNT 3");
     both_cheaply("ZMPOP 2 {b}none {a}5 MAX COUNT 2");

@@ -219,13 +219,14 @@ bool plan_add_route(struct coordinator *coordinator, struct party *party, enum j
     party->count++;
     return array_append(coordinator->front->heap, &coordinator->routes, &coordinator->route_count,
                         &coordinator->route_capacity,
-                        (struct route){(uint32_t)(party - coordinator->parties), join, 1});
+                        (struct route){.party = (uint32_t)(party - coordinator->parties), .join = join, .pieces = 1});
 }
 
 static bool deal_pieces(struct coordinator *coordinator, const struct command *command, enum join join)
 {
     uint32_t first = coordinator->route_count;
-    for (struct uncut uncut = cut_begin(command); uncut.keys.size > 0;) {
+    struct uncut uncut = cut_begin(command);
+    while (uncut.keys.size > 0) {
         struct span from_key = uncut.keys, key = {0};
         (void)argument_next(&from_key, &key);
         struct party *party = plan_party_of(coordinator, key);
@@ -233,6 +234,7 @@ static bool deal_pieces(struct coordinator *coordinator, const struct command *c
             return false;
     }
     coordinator->routes[first].pieces = coordinator->route_count - first;
+    coordinator->routes[first].caps = cut_caps_of(&uncut);
     coordinator->has_pieces |= coordinator->routes[first].pieces > 1;
     coordinator->checks_pieces = coordinator->has_pieces && command->op == OP_XREADGROUP;
     return true;

@@ -46,6 +46,12 @@ static inline bool kv_has_redis_8(const struct kv *kv)
     return kv->level == 0 || kv->level >= LEVEL_REDIS_8;
 }
 
+/* The same of LEVEL_REDIS_8_10. */
+static inline bool kv_has_redis_8_10(const struct kv *kv)
+{
+    return kv->level == 0 || kv->level >= LEVEL_REDIS_8_10;
+}
+
 static inline bool kv_call_is_hurried(const struct kv_call *call)
 {
     return (call->command->flags & KV_FLAG_HURRIED) != 0 && (call->spec->flags & CMD_BLOCKING) != 0 && !call->nested &&

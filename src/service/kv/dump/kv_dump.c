@@ -94,7 +94,7 @@ static void write_payload(struct rdb_writer *writer, const struct kv_value *valu
     }
     rdb_write_trailer(writer, begin,
                       timed                 ? RDB_VERSION_VALKEY
-                      : tag == RDB_STREAM_5 ? RDB_VERSION_REDIS
+                      : tag == RDB_STREAM_5 ? RDB_VERSION_ARRAYS
                                             : RDB_VERSION_WRITTEN);
 }
 

@@ -220,6 +220,8 @@ static const char *take_tag(struct restoring *restoring)
     switch (rdb_foreign_of(tag, *reader)) {
     case FOREIGN_ARRAY:
         return ERROR_FORMAT ": this is an array, and lockstep has no arrays";
+    case FOREIGN_PATH_HASH:
+        return ERROR_FORMAT ": this is a path hash, and lockstep has no path hashes";
     case FOREIGN_VECTOR_SET:
         return ERROR_FORMAT ": this is a vector set, and lockstep has no vector sets";
     case FOREIGN_MODULE:
@@ -232,7 +234,11 @@ static const char *take_tag(struct restoring *restoring)
 
 bool kv_dump_open(const struct kv *kv, struct span payload, struct rdb_reader *out)
 {
-    return rdb_open_payload(payload, out) && (kv_has_redis_8(kv) || !rdb_version_is_of_redis_8(out->version));
+    if (!rdb_open_payload(payload, out))
+        return false;
+    if (out->version == RDB_VERSION_TEMPLATES || out->version == RDB_VERSION_PATHS)
+        return kv_has_redis_8_10(kv);
+    return kv_has_redis_8(kv) || !rdb_version_is_of_redis_8(out->version);
 }
 
 static const char *build(struct restoring *restoring, struct span payload)

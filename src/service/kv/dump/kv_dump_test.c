@@ -33,6 +33,13 @@ static const struct sample {
      "HPEXPIRETIME k FIELDS 3 a b c", "*3|:4000000000000|:-1|:4000000000007|"},
     {"1800409452a303000003080163c3094046017878e03900017878000162c002010161c0010c00fb33ddc3cf9468b4",
      "HPEXPIRETIME k FIELDS 3 a b c", "*3|:4000000000000|:-1|:4000000000007|"},
+    /* Redis 8.10: the names and the values of a hash with a template, each in a listpack or not */
+    {"1d000f0f00000003000701816102816202ff131300000004000001ded4028374776f040101ff0f00d39b4d3ea0220297",
+     "HMGET k 7 a b", "*3|$4|-300|$3|two|$1|1|"},
+    {"1f000f0f00000003000701816102816202ff00c002c3094046017878e039000178780f00ffaab1442471cfa5", "HMGET k 7 a",
+     "*2|$0||$1|2|"},
+    {"1d01020161c3094046017979e039000179790d0d0000000300010102010101ff0f0095d97712f1e007e2", "HGET k a", "$1|2|"},
+    {"1f01020161c3094046017979e03900017979c002c3094046017878e039000178780f00892df9841ff39478", "HLEN k", ":2|"},
     /* Valkey 9 */
     {"16030161c00100409452a30300000162c002ffffffffffffffff0163c00307409452a3030000500094bc64d6b761b43c",
      "HPEXPIRETIME k FIELDS 3 a b c", "*3|:4000000000000|:-1|:4000000000007|"},
@@ -182,12 +189,25 @@ static void the_types_of_redis_8_are_checked(void **state)
     }
     assert_string_equal(restore(test, sealed(bytes_of(test, "1c 01 00 00 03 0161"), 14), "0 REPLACE"),
                         BAD ": this is an array, and lockstep has no arrays");
+    assert_string_equal(restore(test, sealed(bytes_of(test, "17 01 0170 01 0161 0162"), 81), "0 REPLACE"),
+                        BAD ": this is a path hash, and lockstep has no path hashes");
+    assert_string_equal(restore(test, bytes_of(test, "00 0161 0e00 0000000000000000"), "0 REPLACE"),
+                        "-" RDB_ERROR_PAYLOAD);
+    assert_string_equal(restore(test, bytes_of(test, "00 0161 0f00 0000000000000000"), "0 REPLACE"), "+OK");
 }
 
 static void what_is_new_needs_its_level(void **state)
 {
     static const char *const hashes[] = {HASH_22, HASH_23};
     struct kv_test *test = *state;
+    for (unsigned i = 0; i < 2; i++) {
+        unsigned version = i == 0 ? RDB_VERSION_TEMPLATES : RDB_VERSION_PATHS;
+        test->level = LEVEL_REDIS_8_10 - 1;
+        assert_string_equal(restore(test, sealed(bytes_of(test, "00 0161"), version), "0"), "-" RDB_ERROR_PAYLOAD);
+        test->level = LEVEL_REDIS_8_10;
+        assert_string_equal(restore(test, sealed(bytes_of(test, "00 0161"), version), "0"), "+OK");
+        expect(test, "GETDEL k", "$1|a|");
+    }
     test->level = LEVEL_REDIS_8 - 1;
     for (unsigned i = 0; i < 2; i++) {
         assert_string_equal(restore(test, sealed(bytes_of(test, hashes[i]), 12), "0"), BAD);
@@ -258,7 +278,7 @@ static void damage_changes_nothing_or_gives_a_sound_value(void **state)
 static void options_are_as_in_redis(void **state)
 {
     struct kv_test *test = *state;
-    struct buffer payload = sealed(bytes_of(test, "01 01 0161"), 10), newer = sealed(bytes_of(test, "00 00"), 15);
+    struct buffer payload = sealed(bytes_of(test, "01 01 0161"), 10), newer = sealed(bytes_of(test, "00 00"), 16);
     assert_string_equal(restore(test, newer, "0"), "-ERR DUMP payload version or checksum are wrong");
     assert_string_equal(restore(test, payload, "-1"), "-ERR Invalid TTL value, must be >= 0");
     assert_string_equal(restore(test, payload, "9223372036854775807"), "-ERR invalid expire time in 'restore' command");

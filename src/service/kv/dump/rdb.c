@@ -32,8 +32,10 @@ bool rdb_open_payload(struct span payload, struct rdb_reader *out)
     size_t summed = payload.size - sizeof(uint64_t);
     out->rest = span_of(payload.data, payload.size - RDB_TRAILER_SIZE);
     out->version = load_u16(payload.data + out->rest.size);
-    return rdb_version_is_known(out->version) &&
-           load_u64(payload.data + summed) == rdb_checksum(0, span_of(payload.data, summed));
+    uint64_t checksum = load_u64(payload.data + summed);
+    if (checksum == 0 && out->version == RDB_VERSION_TEMPLATES) /* Redis 8.10 leaves it out in what it propagates */
+        return true;
+    return rdb_version_is_known(out->version) && checksum == rdb_checksum(0, span_of(payload.data, summed));
 }
 
 bool rdb_require(struct rdb_reader *reader, bool holds)

@@ -12,11 +12,13 @@
 #include "base/buffer.h"
 
 enum {
-    RDB_VERSION_WRITTEN = 10, /* Redis 7.0 */
-    RDB_VERSION_FIELDS = 12,  /* Redis 7.4, whose hash fields can expire */
-    RDB_VERSION_IDMP = 13,    /* Redis 8.6 */
-    RDB_VERSION_REDIS = 14,   /* Redis 8.8, the last that is known of Redis */
-    RDB_VERSION_VALKEY = 80,  /* Valkey 9 */
+    RDB_VERSION_WRITTEN = 10,   /* Redis 7.0 */
+    RDB_VERSION_FIELDS = 12,    /* Redis 7.4, whose hash fields can expire */
+    RDB_VERSION_IDMP = 13,      /* Redis 8.6 */
+    RDB_VERSION_ARRAYS = 14,    /* Redis 8.8 */
+    RDB_VERSION_TEMPLATES = 15, /* Redis 8.10, the last that is known of Redis */
+    RDB_VERSION_VALKEY = 80,    /* Valkey 9.0 */
+    RDB_VERSION_PATHS = 81,     /* Valkey 9.2, the last that is known of Valkey */
     RDB_TRAILER_SIZE = 10,
     RDB_STRING_SIZE_MAX = 512 << 20,
 };
@@ -55,6 +57,15 @@ enum rdb_tag {
     RDB_STREAM_4,
     RDB_STREAM_5,
     RDB_ARRAY,
+    /* Hashes whose names of fields are a *template*. A payload includes it, and a file refers to it.
+     *   TEMPLATE = (0, a listpack of names | 1, count, name...), value...       REFERRING = length: id, value...
+     * In the forms with LISTPACK, the values are one listpack, which begins with the id. */
+    RDB_HASH_TEMPLATE_LISTPACK,
+    RDB_HASH_REFERRING_LISTPACK,
+    RDB_HASH_TEMPLATE,
+    RDB_HASH_REFERRING,
+    RDB_PATH_HASH = 23,     /* in Valkey */
+    RDB_TEMPLATE = 242,     /* in Redis: id, count, name... */
     RDB_KEY_METADATA = 243, /* in Redis */
     RDB_SLOT_IMPORT = 243,  /* in Valkey */
     RDB_SLOT_SIZES,
@@ -74,15 +85,25 @@ enum rdb_tag {
 /* CRC-64/Jones, continued from `seed`, which is 0 to begin. */
 uint64_t rdb_checksum(uint64_t seed, struct span bytes);
 
+static inline bool rdb_version_is_of_valkey(unsigned version)
+{
+    return version >= RDB_VERSION_VALKEY;
+}
+
 static inline bool rdb_version_is_known(unsigned version)
 {
-    return version <= RDB_VERSION_REDIS || version == RDB_VERSION_VALKEY;
+    return version <= (rdb_version_is_of_valkey(version) ? RDB_VERSION_PATHS : RDB_VERSION_TEMPLATES);
 }
 
 /* True for the versions that RESTORE and FUNCTION RESTORE take only from LEVEL_REDIS_8 on. */
 static inline bool rdb_version_is_of_redis_8(unsigned version)
 {
-    return version > RDB_VERSION_FIELDS && version <= RDB_VERSION_REDIS;
+    return version > RDB_VERSION_FIELDS && !rdb_version_is_of_valkey(version);
+}
+
+static inline bool rdb_includes_template(unsigned tag)
+{
+    return tag == RDB_HASH_TEMPLATE_LISTPACK || tag == RDB_HASH_TEMPLATE;
 }
 
 static inline bool rdb_fields_expire(unsigned tag)

@@ -15,8 +15,10 @@ const char *rdb_module_name(struct rdb_reader reader, char out[RDB_MODULE_NAME_S
 enum rdb_foreign rdb_foreign_of(unsigned tag, struct rdb_reader reader)
 {
     char name[RDB_MODULE_NAME_SIZE];
-    if (tag == RDB_ARRAY && reader.version == RDB_VERSION_REDIS)
+    if (tag == RDB_ARRAY && reader.version >= RDB_VERSION_ARRAYS && !rdb_version_is_of_valkey(reader.version))
         return FOREIGN_ARRAY;
+    if (tag == RDB_PATH_HASH && reader.version >= RDB_VERSION_PATHS)
+        return FOREIGN_PATH_HASH;
     if (tag != RDB_MODULE && tag != RDB_MODULE_DRAFT)
         return FOREIGN_NOT;
     return memcmp(rdb_module_name(reader, name), "vectorset", sizeof name) == 0 ? FOREIGN_VECTOR_SET : FOREIGN_MODULE;
@@ -51,10 +53,23 @@ static void skip_array(struct rdb_reader *reader)
     }
 }
 
+static void skip_path_hash(struct rdb_reader *reader)
+{
+    for (uint64_t paths = rdb_read_length(reader); paths > 0 && !reader->failed; paths--) {
+        rdb_skip_string(reader);
+        for (uint64_t fields = rdb_read_length(reader); fields > 0 && !reader->failed; fields--) {
+            rdb_skip_string(reader);
+            rdb_skip_string(reader);
+        }
+    }
+}
+
 void rdb_skip_foreign(struct rdb_reader *reader, unsigned tag)
 {
     if (tag == RDB_ARRAY) {
         skip_array(reader);
+    } else if (tag == RDB_PATH_HASH) {
+        skip_path_hash(reader);
     } else if (rdb_require(reader, tag != RDB_MODULE_DRAFT)) {
         (void)rdb_read_length(reader);
         skip_items(reader);

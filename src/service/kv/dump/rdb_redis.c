@@ -9,7 +9,7 @@ static const uint64_t FIELD_DEADLINE_MS_MAX = (UINT64_C(1) << 48) - 1;
 
 unsigned rdb_redis_version_for(unsigned tag)
 {
-    return tag == RDB_STREAM_5 ? RDB_VERSION_REDIS : tag == RDB_HASH_TIMED ? RDB_VERSION_FIELDS : RDB_VERSION_WRITTEN;
+    return tag == RDB_STREAM_5 ? RDB_VERSION_ARRAYS : tag == RDB_HASH_TIMED ? RDB_VERSION_FIELDS : RDB_VERSION_WRITTEN;
 }
 
 unsigned rdb_redis_tag(unsigned tag)

@@ -34,13 +34,17 @@ static const struct encoding {
     [RDB_STREAM_3] = {TYPE_STREAM, PACK_LISTPACK, true},
     [RDB_STREAM_4] = {TYPE_STREAM, PACK_LISTPACK, true},
     [RDB_STREAM_5] = {TYPE_STREAM, PACK_LISTPACK, true},
+    [RDB_HASH_TEMPLATE_LISTPACK] = {TYPE_HASH, PACK_LISTPACK, false},
+    [RDB_HASH_TEMPLATE] = {TYPE_HASH, PACK_NONE, false},
 };
 
 static bool is_in_version(unsigned tag, unsigned version)
 {
-    if (version == RDB_VERSION_VALKEY)
+    if (rdb_version_is_of_valkey(version))
         return tag <= RDB_HASH_TIMED;
-    return tag < RDB_HASH_TIMED || version >= (tag == RDB_STREAM_5   ? RDB_VERSION_REDIS
+    if (rdb_includes_template(tag))
+        return version >= RDB_VERSION_TEMPLATES;
+    return tag < RDB_HASH_TIMED || version >= (tag == RDB_STREAM_5   ? RDB_VERSION_ARRAYS
                                                : tag == RDB_STREAM_4 ? RDB_VERSION_IDMP
                                                                      : RDB_VERSION_FIELDS);
 }
@@ -113,7 +117,7 @@ static int64_t deadline_of(struct rdb_reader *reader, int64_t said_ms, int64_t n
 static void read_part(struct rdb_reading *reading, uint64_t earliest_ms)
 {
     struct rdb_reader *reader = reading->reader;
-    bool timed = rdb_fields_expire(reading->tag), of_valkey = reader->version == RDB_VERSION_VALKEY;
+    bool timed = rdb_fields_expire(reading->tag), of_valkey = rdb_version_is_of_valkey(reader->version);
     uint64_t delay_ms = timed && !of_valkey ? rdb_read_length(reader) : 0; /* 1 is the earliest */
     struct rdb_part part = part_of(reading->tag, rdb_reading_string(reading, &reading->first));
     if (part.kind == PART_SCORED)
@@ -168,6 +172,65 @@ static void read_parts(struct rdb_reading *reading)
     }
 }
 
+/* The names of a template: a listpack, or so many strings. */
+struct names {
+    struct rdb_reading *reading;
+    bool is_packed;
+    struct rdb_pack pack;
+    struct rdb_reader strings;
+    uint64_t left;
+};
+
+static struct names names_open(struct rdb_reading *reading, bool is_packed, uint64_t count)
+{
+    struct names names = {.reading = reading, .is_packed = is_packed, .strings = *reading->reader, .left = count};
+    if (is_packed)
+        names.pack = rdb_pack_open(rdb_reading_string(reading, &reading->first), PACK_LISTPACK);
+    for (; count > 0 && !reading->reader->failed; count--)
+        rdb_skip_string(reading->reader);
+    return names;
+}
+
+static bool names_more(const struct names *names)
+{
+    return names->is_packed ? rdb_pack_more(&names->pack) : names->left > 0;
+}
+
+static struct span names_next(struct names *names)
+{
+    struct rdb_reader *reader = names->is_packed ? &names->pack.reader : &names->strings;
+    struct span string = {0};
+    names->left--;
+    if (names->is_packed)
+        string = rdb_pack_next(&names->pack);
+    else if (rdb_reading_afford(names->reading, rdb_unpacked_size(*reader)))
+        string = rdb_read_string(reader, &names->reading->first);
+    rdb_require(names->reading->reader, !reader->failed);
+    return string;
+}
+
+static void read_template_hash(struct rdb_reading *reading)
+{
+    enum { NAMES_PACKED, NAMES_COUNTED };
+    struct rdb_reader *reader = reading->reader;
+    uint64_t form = rdb_read_length(reader), count = form == NAMES_COUNTED ? rdb_read_length(reader) : 0;
+    rdb_require(reader, form <= NAMES_COUNTED);
+    struct names names = names_open(reading, form == NAMES_PACKED, count);
+    bool is_packed = reading->tag == RDB_HASH_TEMPLATE_LISTPACK;
+    struct rdb_pack values = {0};
+    if (is_packed) {
+        values = rdb_pack_open(rdb_reading_string(reading, &reading->second), PACK_LISTPACK);
+        (void)rdb_pack_integer(&values);
+    }
+    while (names_more(&names) && !reader->failed) {
+        struct rdb_part part = part_of(reading->tag, names_next(&names));
+        part.value = is_packed ? rdb_pack_next(&values) : rdb_reading_string(reading, &reading->second);
+        rdb_require(reader, !values.reader.failed);
+        rdb_reading_visit(reading, &part);
+    }
+    rdb_require(reader, (!names.is_packed || rdb_pack_whole(&names.pack)) && (!is_packed || rdb_pack_whole(&values)));
+}
+
 bool rdb_read_value(struct rdb_reader *reader, unsigned tag, const struct rdb_visitor *visitor)
 {
     enum kv_type type = rdb_type_of(tag, reader->version);
@@ -178,6 +241,8 @@ bool rdb_read_value(struct rdb_reader *reader, unsigned tag, const struct rdb_vi
     buffer_init(&reading.second, visitor->heap);
     if (type == TYPE_STREAM)
         rdb_read_stream(&reading);
+    else if (rdb_includes_template(tag))
+        read_template_hash(&reading);
     else
         read_parts(&reading);
     buffer_free(&reading.first);

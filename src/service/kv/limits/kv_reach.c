@@ -51,6 +51,7 @@ static enum reach reach_of(const struct kv_call *call)
     case OP_TTL: case OP_PTTL: case OP_MSET: case OP_MSETNX: case OP_MSETEX: case OP_SETEX: case OP_PSETEX:
     case OP_SETNX: case OP_STRLEN: case OP_RESTORE: case OP_LLEN: case OP_ZCARD: case OP_MEMORY_USAGE:
     case OP_OBJECT_ENCODING: case OP_OBJECT_FREQ: case OP_OBJECT_IDLETIME: case OP_OBJECT_REFCOUNT:
+    case OP_HIMPORT_SET:
         return NOTHING;
     case OP_COPY: case OP_MOVE: case OP_RENAME: case OP_RENAMENX: case OP_SWAPDB:
         return RENAMES;
@@ -67,6 +68,7 @@ static enum reach reach_of(const struct kv_call *call)
     case OP_ZREMRANGEBYRANK: case OP_ZREMRANGEBYSCORE: case OP_ZREMRANGEBYLEX: case OP_ZPOPMIN: case OP_ZPOPMAX:
     case OP_BZPOPMIN: case OP_BZPOPMAX: case OP_ZMPOP: case OP_BZMPOP: case OP_GEOSEARCH: case OP_GEOSEARCHSTORE:
     case OP_GEORADIUS: case OP_GEORADIUS_RO: case OP_GEORADIUSBYMEMBER: case OP_GEORADIUSBYMEMBER_RO:
+    case OP_LMOVEM: case OP_BLMOVEM:
         return FEW_PLACES;
     case OP_HGET: case OP_HMGET: case OP_HEXISTS: case OP_HSTRLEN: case OP_HDEL: case OP_HGETDEL: case OP_HTTL:
     case OP_HPTTL: case OP_HEXPIRETIME: case OP_HPEXPIRETIME: case OP_HSETEX: case OP_SADD: case OP_SREM:
@@ -80,7 +82,7 @@ static enum reach reach_of(const struct kv_call *call)
         return TWO_PLACES_A_NAME;
     case OP_SINTER: case OP_SINTERCARD: case OP_SINTERSTORE: case OP_ZINTER: case OP_ZINTERCARD: case OP_ZINTERSTORE:
         return ALL_OF_THE_SMALLEST;
-    case OP_SDIFF: case OP_SDIFFSTORE: case OP_ZDIFF: case OP_ZDIFFSTORE:
+    case OP_SDIFF: case OP_SDIFFCARD: case OP_SDIFFSTORE: case OP_ZDIFF: case OP_ZDIFFSTORE:
         return ALL_OF_THE_FIRST;
     default:
         return reach_of_group(call->spec);

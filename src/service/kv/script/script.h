@@ -36,6 +36,7 @@ struct script {
     struct span address;         /* of a gateway's client, in the command; may be empty */
     bool is_checked;             /* false: it may do everything */
 
+    struct buffer fieldsets; /* of HIMPORT, in the arena */
     uint32_t db;
     bool resp3;
     bool runs;      /* it is executed, not just loaded */

@@ -1,5 +1,6 @@
 /* redis.call: a command from inside a script. It is laid out in the scratch buffer; its answer stands for a moment
  * where the script's will. No budget ends a script while the command runs. */
+#include "base/compare.h"
 #include "base/crc32c.h"
 #include "service/directory/directory_keys.h"
 #include "service/kv/call/kv_answer.h"
@@ -10,6 +11,7 @@
 #include "service/kv/shard/kv_shard.h"
 #include "service/kv/tx/tx.h"
 #include "service/kv/tx/tx_driven.h"
+#include "service/kv/types/hash/fieldsets.h"
 
 enum { STEPS_PER_COMMAND = 64, STEPS_PER_ARGUMENT = 16 };
 
@@ -58,6 +60,21 @@ static void own_waitaof(struct kv_call *call)
     kv_call_count(call, 0);
 }
 
+static void own_himport(struct kv_call *call)
+{
+    struct script *script = script_now();
+    int64_t discarded;
+    script_spend((script->fieldsets.size + call->rest.size) / SCRIPT_BYTES_PER_STEP);
+    script->fieldsets.heap = script->job.scratch.heap;
+    if (kv_call_failed(call,
+                       fieldsets_change(&script->fieldsets, call->spec->op, call->rest, call->random, &discarded)))
+        return;
+    if (call->spec->op == OP_HIMPORT_PREPARE)
+        kv_call_ok(call);
+    else
+        kv_call_count(call, discarded);
+}
+
 typedef void own_command(struct kv_call *call);
 
 static own_command *own_of(const struct command_spec *spec)
@@ -70,7 +87,7 @@ static own_command *own_of(const struct command_spec *spec)
     for (size_t i = 0; i < sizeof own / sizeof own[0]; i++)
         if (strcmp(spec->name, own[i].name) == 0)
             return own[i].function;
-    return NULL;
+    return fieldsets_are_changed_by(spec->op) ? own_himport : NULL;
 }
 
 /* --- what may be called. Texts are errors. --- */
@@ -95,6 +112,8 @@ static const struct command_spec *if_agreed(const struct command_spec *spec)
     if (spec != NULL && is_of_shards(spec) && kv->level != 0 && kv->level < LEVEL_SHARDS)
         return NULL;
     if (spec != NULL && spec->op >= OP_RESERVES_FIRST && kv->level != 0 && kv->level < LEVEL_RESERVES)
+        return NULL;
+    if (spec != NULL && spec->op >= OP_REDIS_8_10_FIRST && !kv_has_redis_8_10(kv))
         return NULL;
     if (spec != NULL && spec->op == OP_TX_DO && kv->level != 0 && kv->level < LEVEL_TX_DO)
         return NULL;
@@ -231,6 +250,12 @@ static struct span argument_at(lua_State *lua, int index, char digits[NUMBER_DOU
     return span_of(digits, number_print_score(digits, number));
 }
 
+static void put_argument(struct span argument)
+{
+    store_u32(script_grow(ARGUMENT_HEADER_SIZE), (uint32_t)argument.size);
+    script_put(argument);
+}
+
 static void encode(lua_State *lua, struct script *script, uint16_t op, struct command *out)
 {
     struct buffer *scratch = &script->job.scratch;
@@ -238,13 +263,14 @@ static void encode(lua_State *lua, struct script *script, uint16_t op, struct co
                      (script->call->command->flags & KV_FLAG_NO_TOUCH);
     int count = lua_gettop(lua);
     buffer_clear(scratch);
-    if (command_begin(scratch, op, (uint16_t)flags, (uint32_t)count - 1) == SIZE_MAX)
+    if (command_begin(scratch, op, (uint16_t)flags, (uint32_t)count - 1 + (op == OP_HIMPORT_SET)) == SIZE_MAX)
         script_stop(SCRIPT_OUT_OF_MEMORY);
-    for (int i = 2; i <= count; i++) {
-        char digits[NUMBER_DOUBLE_SIZE_MAX];
-        struct span argument = argument_at(lua, i, digits);
-        store_u32(script_grow(ARGUMENT_HEADER_SIZE), (uint32_t)argument.size);
-        script_put(argument);
+    char digits[NUMBER_DOUBLE_SIZE_MAX];
+    for (int i = 2; i <= count; i++)
+        put_argument(argument_at(lua, i, digits));
+    if (op == OP_HIMPORT_SET) {
+        script_spend(smaller(script->fieldsets.size / SCRIPT_BYTES_PER_STEP, FIELDSETS_MAX));
+        put_argument(fieldsets_find(buffer_span(&script->fieldsets), argument_at(lua, 4, digits)));
     }
     command_end(scratch, 0);
     struct span whole = buffer_span(scratch);

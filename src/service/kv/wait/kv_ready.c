@@ -54,6 +54,11 @@ void kv_key_ready(struct kv_call *call)
     struct spot spot = kv_store_find(call->kv, call->db, key);
     bool exists = spot.entry != NULL && spot.entry->type == wait.type, is_other = spot.entry != NULL && !exists;
     bool ready = is_other ? wait.needs_key : exists;
+    int64_t wanted;
+    if (exists && wait.type == TYPE_LIST && kv_has_redis_8_10(call->kv) && number_parse_i64(group, &wanted)) {
+        struct kv_value list = kv_value_at(call->kv, &spot, TYPE_LIST);
+        ready = (int64_t)items_count(&list.items) >= wanted;
+    }
     if (wait.type == TYPE_STREAM && !is_other) {
         struct kv_value stream = kv_value_at(call->kv, &spot, TYPE_STREAM);
         if (!wait.needs_key && kv_argument_is(id, "$")) {

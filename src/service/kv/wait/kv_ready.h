@@ -2,7 +2,8 @@
  * nothing. A front builds blocking commands over several shards from it (front/resp/tx/span_wait.h).
  *
  * Its arguments are the key, one of the kinds below, a timeout in milliseconds or "" for no waiting, and then the id,
- * the group and the consumer of a command that reads a stream. Those that do not apply are empty.
+ * the group and the consumer of a command that reads a stream. Those that do not apply are empty. From
+ * LEVEL_REDIS_8_10 on, the number of elements that a list must have may stand in the place of the group.
  *
  * It answers with one of the answers below, or with a null array after its timeout. For the id "$" it answers at once
  * with the id that this means now, as a bulk string.

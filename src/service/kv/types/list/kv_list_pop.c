@@ -2,6 +2,7 @@
 #include "base/panic.h"
 #include "service/kv/call/kv_answer.h"
 #include "service/kv/limits/kv_hold.h"
+#include "service/kv/limits/kv_meter.h"
 #include "service/kv/types/list/kv_list.h"
 #include "service/kv/wait/kv_wait.h"
 
@@ -192,4 +193,110 @@ void kv_rpoplpush(struct kv_call *call)
 void kv_brpoplpush(struct kv_call *call)
 {
     move(call);
+}
+
+/* ---- many from one list to another ---- */
+
+struct batch {
+    struct span from, to;
+    bool from_right, to_right;
+    bool exactly, one_by_one;
+    int64_t count;
+};
+
+/* [COUNT|EXACTLY count OBO|BULK] */
+static bool read_batch(struct kv_call *call, struct batch *batch)
+{
+    struct span amount, count, order;
+    if (!argument_next(&call->rest, &amount))
+        return true;
+    batch->exactly = kv_argument_is(amount, "EXACTLY");
+    if (!argument_next(&call->rest, &count) || !argument_next(&call->rest, &order) || kv_call_more(call) ||
+        (!batch->exactly && !kv_argument_is(amount, "COUNT")))
+        return !kv_call_failed(call, KV_ERROR_SYNTAX);
+    batch->one_by_one = kv_argument_is(order, "OBO");
+    return kv_call_between(call, count, 1, INT64_MAX, "ERR count should be greater than 0", &batch->count) &&
+           (batch->one_by_one || kv_argument_is(order, "BULK") || !kv_call_failed(call, KV_ERROR_SYNTAX));
+}
+
+/* Answers the elements in the order that they will have, and copies them as arguments. False if it cannot go on. */
+static bool copy_batch(struct kv_call *call, struct kv_value *source, const struct batch *batch, struct buffer *out)
+{
+    enum { STEPS_AN_ELEMENT = 16 };
+    uint64_t count = (uint64_t)batch->count, first = batch->from_right ? items_count(&source->items) - count : 0;
+    if (!kv_meter_allows_work(call, STEPS_AN_ELEMENT * count) || !kv_may_hold_range(call, source, first, count))
+        return false;
+    struct items_cursor cursor = items_from(&source->items, first);
+    struct item item;
+    uint64_t size = 0;
+    for (uint64_t i = 0; i < count && items_next(&cursor, &item); i++)
+        size += ARGUMENT_HEADER_SIZE + item.value.size;
+    if (!kv_call_room(call, 3 * size))
+        return false;
+    invariant(buffer_reserve(out, (size_t)size), "KV-LIST room for the elements was seen to");
+    bool backwards = batch->one_by_one && batch->from_right == batch->to_right;
+    cursor = items_from(&source->items, backwards ? first + count : first);
+    kv_call_array(call, count);
+    for (uint64_t i = 0; i < count && (backwards ? items_previous : items_next)(&cursor, &item); i++) {
+        kv_call_bulk(call, item.value);
+        (void)command_argument(out, item.value);
+    }
+    return kv_answer_fits(call);
+}
+
+static void push_batch(struct kv_value *list, bool right, struct span elements)
+{
+    uint64_t rank = right ? items_count(&list->items) : 0;
+    for (struct span element; argument_next(&elements, &element);)
+        kv_list_insert(list, rank++, element);
+}
+
+static void move_batch(struct kv_call *call, struct kv_value *source, const struct batch *batch)
+{
+    const char *push = batch->to_right ? "rpush" : "lpush";
+    uint64_t count = (uint64_t)batch->count;
+    struct buffer copy = {.heap = call->kv->heap};
+    struct kv_value target;
+    bool goes_on = kv_value_find(call, batch->to, TYPE_LIST, &target) && copy_batch(call, source, batch, &copy);
+    if (goes_on && span_equal(batch->from, batch->to)) {
+        kv_list_erase(source, batch->from_right ? items_count(&source->items) - count : 0, count);
+        push_batch(source, batch->to_right, buffer_span(&copy));
+        drop_end(source, batch->from_right, 0);
+        kv_notify(call->kv, &source->spot, NOTIFY_LIST, push);
+    } else if (goes_on) {
+        push_batch(&target, batch->to_right, buffer_span(&copy));
+        kv_value_done(&target, push);
+        drop_end(source, batch->from_right, count);
+    }
+    buffer_free(&copy);
+}
+
+static void move_many(struct kv_call *call, bool blocks)
+{
+    struct span keys = call->rest;
+    struct batch batch = {.from = kv_call_next(call), .count = 1};
+    int64_t timeout_ms = AT_ONCE;
+    struct kv_value source;
+    batch.to = kv_call_next(call);
+    if (!read_side(call, &batch.from_right) || !read_side(call, &batch.to_right) ||
+        (blocks && !kv_wait_seconds(call, kv_call_next(call), &timeout_ms)) || !read_batch(call, &batch) ||
+        !kv_value_find(call, batch.from, TYPE_LIST, &source))
+        return;
+    int64_t length = (int64_t)items_count(&source.items);
+    if (length < batch.count)
+        batch.count = batch.exactly ? 0 : length;
+    if (batch.count > 0)
+        move_batch(call, &source, &batch);
+    else if (!waits(call, keys, 1, timeout_ms))
+        kv_call_null_array(call);
+}
+
+void kv_lmovem(struct kv_call *call)
+{
+    move_many(call, false);
+}
+
+void kv_blmovem(struct kv_call *call)
+{
+    move_many(call, true);
 }

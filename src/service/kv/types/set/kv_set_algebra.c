@@ -1,5 +1,6 @@
 /* Intersection, union and difference of sets. The result is a fresh set, which is answered or stored. */
 #include "service/kv/limits/kv_meter.h"
+#include "service/kv/types/bits/hll.h"
 #include "service/kv/types/set/kv_set.h"
 
 struct operand {
@@ -152,41 +153,122 @@ void kv_sdiffstore(struct kv_call *call)
     combine(call, subtract);
 }
 
-/* Reads the options behind so many keys, and stays before these. */
-static bool limit_read(struct kv_call *call, int64_t key_count, int64_t *out)
+/* ---- counting ---- */
+
+struct counting {
+    struct operands operands;
+    int64_t limit, found;
+    bool estimates;
+};
+
+/* numkeys key... [LIMIT limit] [APPROX]; the caller frees the operands. False after an answered error. */
+static bool counting_read(struct kv_call *call, struct counting *out)
 {
-    struct span keys = call->rest;
+    int64_t key_count;
+    *out = (struct counting){0};
+    if (!kv_call_between(call, kv_call_next(call), 1, INT64_MAX, "ERR numkeys should be greater than 0", &key_count))
+        return false;
     if (key_count >= call->argc)
         return !kv_call_failed(call, "ERR Number of keys can't be greater than number of args");
-    while (key_count-- > 0)
+    struct span keys = call->rest;
+    for (int64_t i = 0; i < key_count; i++)
         (void)kv_call_next(call);
     while (kv_call_more(call)) {
-        if (!kv_argument_is(kv_call_next(call), "LIMIT") || !kv_call_more(call))
+        struct span word = kv_call_next(call);
+        if (call->spec->op == OP_SUNIONCARD && kv_argument_is(word, "APPROX"))
+            out->estimates = true;
+        else if (!kv_argument_is(word, "LIMIT") || !kv_call_more(call))
             return !kv_call_failed(call, KV_ERROR_SYNTAX);
-        if (!kv_call_between(call, kv_call_next(call), 0, INT64_MAX, "ERR LIMIT can't be negative", out))
+        else if (!kv_call_between(call, kv_call_next(call), 0, INT64_MAX, "ERR LIMIT can't be negative", &out->limit))
             return false;
     }
+    if (out->limit == 0)
+        out->limit = INT64_MAX;
     call->rest = keys;
+    return operands_find(call, (size_t)key_count, &out->operands);
+}
+
+/* Counts on as `gather` adds. False after an answered error, as the functions below. */
+static bool count_in(struct kv_call *call, struct counting *counting, const struct kv_value *set,
+                     enum presence presence, struct operands others)
+{
+    struct kv_set_cursor cursor = kv_set_from(set, 0);
+    for (struct span member; counting->found < counting->limit && kv_set_next(&cursor, &member);) {
+        counting->found += lies(&cursor, member, presence, others);
+        if (!kv_meter_allows_work(call, 0))
+            return false;
+    }
     return true;
+}
+
+static bool count_intersection(struct kv_call *call, struct counting *counting)
+{
+    struct operands others = behind_smallest(counting->operands);
+    return count_in(call, counting, &counting->operands.sets[0].set, IN_ALL, others);
+}
+
+static bool count_difference(struct kv_call *call, struct counting *counting)
+{
+    struct operands all = counting->operands;
+    return count_in(call, counting, &all.sets[0].set, IN_NONE, (struct operands){all.sets + 1, all.count - 1});
+}
+
+static bool estimate_union(struct kv_call *call, struct counting *counting)
+{
+    enum { STEPS_A_MEMBER = 4, BYTES_A_STEP = 16 };
+    uint8_t registers[HLL_REGISTERS] = {0};
+    for (size_t i = 0; i < counting->operands.count; i++) {
+        struct kv_set_cursor cursor = kv_set_from(&counting->operands.sets[i].set, 0);
+        for (struct span member; kv_set_next(&cursor, &member);) {
+            struct hll_mark mark = hll_mark_of(member);
+            if (registers[mark.place] < mark.value)
+                registers[mark.place] = (uint8_t)mark.value;
+            kv_work(call->kv, STEPS_A_MEMBER + member.size / BYTES_A_STEP);
+            if (!kv_meter_allows_work(call, 0))
+                return false;
+        }
+    }
+    kv_work(call->kv, HLL_REGISTERS / BYTES_A_STEP);
+    counting->found = hll_count_registers(registers);
+    return true;
+}
+
+/* A set that reaches the limit alone saves the union. */
+static bool count_union(struct kv_call *call, struct counting *counting)
+{
+    for (size_t i = 0; i < counting->operands.count; i++)
+        if ((counting->found = (int64_t)kv_set_count(&counting->operands.sets[i].set)) >= counting->limit)
+            return true;
+    if (counting->estimates)
+        return estimate_union(call, counting);
+    struct kv_draft all = kv_draft_begin(call->kv, TYPE_SET);
+    bool done = unite(call, counting->operands, &all);
+    if (done)
+        kv_draft_lay(&all, NULL);
+    counting->found = (int64_t)kv_set_count(&all.value);
+    kv_draft_free(&all);
+    return done;
+}
+
+static void answer_count(struct kv_call *call, bool (*count)(struct kv_call *, struct counting *))
+{
+    struct counting counting;
+    if (counting_read(call, &counting) && count(call, &counting))
+        kv_call_count(call, counting.found < counting.limit ? counting.found : counting.limit);
+    heap_free(call->kv->heap, counting.operands.sets);
 }
 
 void kv_sintercard(struct kv_call *call)
 {
-    int64_t key_count, limit = 0, found = 0;
-    struct operands operands;
-    if (!kv_call_between(call, kv_call_next(call), 1, INT64_MAX, "ERR numkeys should be greater than 0", &key_count) ||
-        !limit_read(call, key_count, &limit))
-        return;
-    if (operands_find(call, (size_t)key_count, &operands)) {
-        struct operands others = behind_smallest(operands);
-        struct kv_set_cursor cursor = kv_set_from(&operands.sets[0].set, 0);
-        bool allowed = true;
-        for (struct span member; allowed && (limit == 0 || found < limit) && kv_set_next(&cursor, &member);) {
-            found += lies(&cursor, member, IN_ALL, others);
-            allowed = kv_meter_allows_work(call, 0);
-        }
-        if (allowed)
-            kv_call_count(call, found);
-    }
-    heap_free(call->kv->heap, operands.sets);
+    answer_count(call, count_intersection);
+}
+
+void kv_sunioncard(struct kv_call *call)
+{
+    answer_count(call, count_union);
+}
+
+void kv_sdiffcard(struct kv_call *call)
+{
+    answer_count(call, count_difference);
 }

@@ -3,6 +3,7 @@
 #include "service/kv/limits/kv_bound.h"
 #include "service/kv/limits/kv_meter.h"
 #include "service/kv/types/stream/kv_stream_call.h"
+#include "service/kv/types/stream/stream_caps.h"
 
 void kv_xlen(struct kv_call *call)
 {
@@ -53,6 +54,7 @@ struct reading {
     struct span keys, ids; /* for argument_next; the ids end the command */
     uint32_t key_count;
     uint64_t bytes, bytes_max; /* answered so far; no more entries follow beyond the second */
+    struct stream_caps caps;
 };
 
 /* What follows STREAMS. */
@@ -89,6 +91,25 @@ static bool claim_read(struct kv_call *call, struct reading *reading)
            (reading->idle_ms_min >= 0 || !kv_call_failed(call, "ERR min-idle-time must be a positive integer"));
 }
 
+static bool cap_read(struct kv_call *call, const char *error, int64_t *out)
+{
+    return kv_call_integer(call, kv_call_next(call), out) && !kv_call_failed(call, *out <= 0 ? error : NULL);
+}
+
+/* The caps also bound the count for each stream, from which the room for pending entries is reckoned. */
+static bool caps_check(struct kv_call *call, struct reading *reading)
+{
+    enum { ENTRY_SIZE_MIN = 16 };
+    struct stream_caps caps = reading->caps;
+    if (caps.count_max > 0 && caps.count_max < reading->count)
+        return !kv_call_failed(call, "ERR MAXCOUNT must be greater than or equal to COUNT");
+    if (reading->count <= 0 && caps.count_max > 0)
+        reading->count = caps.count_max;
+    if (caps.size_max > 0 && (reading->count <= 0 || reading->count > caps.size_max / ENTRY_SIZE_MIN))
+        reading->count = caps.size_max / ENTRY_SIZE_MIN + 1;
+    return true;
+}
+
 static bool option_read(struct kv_call *call, struct reading *reading)
 {
     struct span word = kv_call_next(call);
@@ -109,6 +130,10 @@ static bool option_read(struct kv_call *call, struct reading *reading)
         return needs_group(call, reading, "GROUP");
     if (stream_option_is(call, word, "CLAIM") && kv_has_redis_8(call->kv))
         return claim_read(call, reading);
+    if (stream_option_is(call, word, "MAXCOUNT") && kv_has_redis_8_10(call->kv))
+        return cap_read(call, "ERR MAXCOUNT must be a positive integer", &reading->caps.count_max);
+    if (stream_option_is(call, word, "MAXSIZE") && kv_has_redis_8_10(call->kv))
+        return cap_read(call, "ERR MAXSIZE must be a positive integer", &reading->caps.size_max);
     return !kv_call_failed(call, KV_ERROR_SYNTAX);
 }
 
@@ -257,13 +282,23 @@ static void prepare_claims(struct kv_call *call, struct reading rest)
 
 static bool wants_more(const struct reading *reading, uint64_t count)
 {
-    return reading->bytes < reading->bytes_max && (reading->count <= 0 || count < (uint64_t)reading->count);
+    return reading->bytes < reading->bytes_max && (reading->count <= 0 || count < (uint64_t)reading->count) &&
+           !stream_caps_are_reached(&reading->caps);
+}
+
+/* The answer has grown from that position on, by so many entries. */
+static void note_answered(struct kv_call *call, struct reading *reading, size_t begin, int count)
+{
+    reading->caps.count += count;
+    reading->caps.size += (int64_t)(kv_answer_position(call) - begin);
 }
 
 static void answer_new(struct kv_call *call, struct reading *reading, struct stream_entry entry)
 {
+    size_t begin = kv_answer_position(call);
     reading->bytes += reading->claims ? kv_stream_answer_claimed(call, entry, 0, 0)
                                       : kv_stream_answer_entry(call, entry);
+    note_answered(call, reading, begin, 1);
 }
 
 static uint64_t answer_plain(struct kv_call *call, struct reading *reading, const struct source *source, uint64_t count)
@@ -291,8 +326,10 @@ static uint64_t deliver_idle(struct kv_call *call, struct reading *reading, stru
     struct stream_entry entry;
     uint64_t count = 0;
     for (; wants_more(reading, count) && kv_stream_next_idle(&idle, consumer != 0, &pending, &entry); count++) {
+        size_t begin = kv_answer_position(call);
         reading->bytes += kv_stream_answer_claimed(call, entry, stream_ms_since(call, pending.delivered_ms),
                                                    pending.deliveries);
+        note_answered(call, reading, begin, 1);
         if (consumer != 0)
             deliver_pending(source, pending, consumer);
     }
@@ -328,6 +365,7 @@ static uint64_t deliver_again(struct kv_call *call, struct reading *reading, str
         if (!kv_stream_next_pending(&owned, &pending))
             break;
         id = pending.id;
+        size_t begin = kv_answer_position(call);
         reading->bytes += STREAM_PENDING_BYTES;
         if (kv_stream_entry_find(row, id, &entry)) {
             reading->bytes += kv_stream_answer_entry(call, entry);
@@ -337,6 +375,7 @@ static uint64_t deliver_again(struct kv_call *call, struct reading *reading, str
             kv_stream_answer_id(call, id);
             kv_call_null_array(call);
         }
+        note_answered(call, reading, begin, 1);
     }
     return count;
 }
@@ -368,21 +407,25 @@ static bool answer_source(struct kv_call *call, struct reading *reading, struct 
         kv_call_array(call, 2);
     kv_call_bulk(call, source->stream.spot.key);
     size_t begin = kv_answer_position(call);
+    note_answered(call, reading, before, 0);
     uint64_t count = reading->grouped ? deliver(call, reading, source) : answer_plain(call, reading, source, 0);
     if (kv_hold_counts(call->kv))
         kv_hold_count_bytes(call->kv, &source->stream.spot, kv_answer_position(call) - begin);
     if (count == 0 && !source->again) {
         kv_answer_cut(call, before);
+        reading->caps.size -= (int64_t)(begin - before);
         return false;
     }
+    size_t end = kv_answer_position(call);
     kv_call_array_insert(call, begin, count);
+    note_answered(call, reading, end, 0);
     return true;
 }
 
 static bool answer_sources(struct kv_call *call, struct reading rest)
 {
     uint64_t count = 0;
-    for (struct source source; source_next(call, &rest, &source);)
+    for (struct source source; !stream_caps_are_reached(&rest.caps) && source_next(call, &rest, &source);)
         count += answer_source(call, &rest, &source);
     if (count == 0)
         return false;
@@ -404,7 +447,7 @@ static void rehearse_pending(struct kv_call *call, struct reading *reading, stru
     struct stream_walk owned = kv_stream_pending(row, source->group.number, consumer.number, first, STREAM_ID_MAX);
     for (uint64_t count = 0; wants_more(reading, count) && kv_stream_next_pending(&owned, &pending); count++) {
         if (kv_stream_entry_find(row, pending.id, &entry))
-            reading->bytes += kv_stream_answer_entry(call, entry);
+            answer_new(call, reading, entry);
         else
             (void)kv_answer_skips(call, FRAMING_MAX);
     }
@@ -488,6 +531,8 @@ static void read_streams(struct kv_call *call, bool grouped)
         kv_call_error(call, "ERR Missing GROUP option for XREADGROUP");
         return;
     }
+    if (!caps_check(call, &reading))
+        return;
     if (!grouped && has_served_much(call->kv) && (reading.count <= 0 || reading.count > LATE_WAITER_ENTRIES))
         reading.count = LATE_WAITER_ENTRIES;
     if (!sources_check(call, &reading))
