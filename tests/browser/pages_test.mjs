@@ -187,10 +187,10 @@ const steps = {
       await student.tab.click("#stop");
     });
     assert.equal(shown, "The run was stopped.");
-    await student.write('lockstep "measure crc"\n');
+    await student.write('lockstep "measure ring"\n');
     const next = await student.press();
     assert.match(next.shown, /^Agrees/);
-    assert.match(next.printed, /CRC/i);
+    assert.match(next.printed, /^ *member +\+1 /m);
     await student.tab.click("#reset");
   },
 

@@ -74,7 +74,7 @@ function firstChange(files, editors) {
   const editor = editors.find(({ name }) => typeof files[name] === "string");
   const [ours, theirs] = [editor?.original ?? "", files[editor?.name] ?? ""].map((text) => text.split("\n"));
   const line = theirs.findIndex((text, i) => text !== ours[i]);
-  return `${theirs.length} lines` + (line < 0 ? "" : `; line ${line + 1}: ${theirs[line].trim().slice(0, 60)}`);
+  return (theirs.length === 1 ? "1 line" : `${theirs.length} lines`) + (line < 0 ? "" : `; line ${line + 1}: ${theirs[line].trim().slice(0, 60)}`);
 }
 
 // Fills the box with the list of the other versions. `open` is called with the one that the student chooses.
