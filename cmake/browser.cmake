@@ -22,8 +22,9 @@ string(JOIN "|" left_out
   "^lab/world/clients/dns_client\\.c"
   "^src/service/kv/script/script_(machine|stack|hooks)\\.c"
   "^lab/own/c/"
-  "^lab/(program|replay|cli/lessons|cli/grade)/"
-  "^lab/cli/(main|scenario_process|diagram|explore.*|mutants|new|protocols|recordings|replay|sim_program.*)\\.c"
+  "^lab/(replay|cli/lessons|cli/grade)/"
+  "^lab/program/program_process\\.c"
+  "^lab/cli/(main|scenario_process|diagram|explore.*|mutants|new|protocols|recordings|replay)\\.c"
   "^lessons/module\\.c")
 lockstep_module(trace EXCEPT "${left_out}" LIBRARIES lockstep_libraries
   DIR lab lessons lib/check lib/embedded lib/group lib/protocol lib/stations src/access src/base src/contract src/front

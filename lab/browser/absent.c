@@ -4,6 +4,7 @@
 #include "access/front_kind.h"
 #include "lab/browser/host.h"
 #include "lab/own/own_internal.h"
+#include "lab/program/program_run.h"
 #include "lab/world/clients/front_client.h"
 #include "service/kv/script/script_machine.h"
 #include "tools/cli.h"
@@ -60,6 +61,19 @@ bool own_c_load(struct own *own, const char *path)
 {
     (void)own, (void)path;
     host_lacks("a C compiler");
+}
+
+/* ---- programs that are not in Lua ---- */
+
+static bool start_process(struct run *, uint32_t)
+{
+    host_lacks("processes for the nodes");
+}
+
+const struct node_host real_host = {.start = start_process}, kit_host = {.start = start_process};
+
+void programs_end(void)
+{
 }
 
 /* ---- the files that come with the program ---- */

@@ -9,6 +9,7 @@
 
 #include "lab/cli/cli.h"
 #include "lab/cli/scenario_draw.h"
+#include "lab/cli/sim_program.h"
 #include "tools/words.h"
 #include "trace/trace_store.h"
 
@@ -50,6 +51,8 @@ int main(int argc, char **argv)
     static const struct subcommand *const commands[] = {&cli_measure, &cli_plan, &cli_check, &cli_sim};
     if (argc >= 4 && strcmp(argv[1], "lesson") == 0)
         return run_lesson(argv[2], argv[3], argv + 4);
+    if (argc >= 2 && strcmp(argv[1], "sim") == 0 && sim_runs_program(argc - 1, argv + 1))
+        return subcommand_run(&cli_sim_program, argc - 1, argv + 1);
     for (size_t i = 0; argc >= 2 && i < sizeof commands / sizeof commands[0]; i++)
         if (strcmp(argv[1], commands[i]->name) == 0)
             return subcommand_run(commands[i], argc - 1, argv + 1);

@@ -3,6 +3,7 @@
 //
 //   - Every lesson prints the same, and has the same verdict, picture and traces.
 //   - So does every exercise, unsolved and solved, as far as `lockstep run` shows them.
+//   - So does a seed of the term project, with all its situations.
 //   - Random runs of every protocol have the same hash of all events.
 //
 // usage: node --expose-gc module_test.mjs LABORATORY_JS SITE
@@ -109,6 +110,22 @@ for (const name of ["raft.lua", "changes.lua"]) {
   check(command.join(" "), { files: { [name]: read(`${source}/tests/own/${name}`) }, command }, (ours) => {
     assert.notEqual(hashesIn(ours.printed), "", ours.failure ?? ours.printed);
     same("a hash", hashesIn(ours.printed), hashesIn(native(command, `${source}/tests/own`).stdout));
+  });
+}
+
+// ---- the term project ----
+
+for (const [folder, status] of [["exercises", 1], ["tests/exercises", 0]]) {
+  const files = {
+    "raft.lua": read(`${source}/${folder}/raft/raft.lua`),
+    "/exercises/raft/situations.lua": read(`${source}/exercises/raft/situations.lua`),
+  };
+  const command = ["sim", "--bin", "raft.lua", "--workload", "raft", "--seed", "7"];
+  const theirs = native([...command, "--diagram", `${site}/project.svg`], `${source}/${folder}/raft`);
+  check(`${folder}/raft`, { files, command, drawn: true }, (ours) => {
+    assert.deepEqual([ours.failure, ours.status, theirs.status], [undefined, status, status]);
+    same("what it prints", ours.printed, theirs.stdout.replace(/\S*(?=\/exercises\/raft\/situations)/g, ""));
+    same("the picture", ours.picture, read(`${site}/project.svg`));
   });
 }
 

@@ -379,6 +379,35 @@ const desktopSteps = {
     await student.tab.type("#options", "--nodes none");
     assert.match((await student.press("#random")).shown, /^Error: .*--nodes/);
   },
+
+  async "the term project is wrong until it is solved, and a wrong seed is replayed"(student) {
+    await student.open("index.html");
+    await student.open(await student.tab.$eval("#exercises a[href*=raft]", (link) => link.href) + linkTo({ files: { "situations.lua": "" } }));
+    await student.shows("#note", "somebody's");
+    assert.match((await student.press()).shown, /^Wrong: No leader.* Show line \d+ of situations/, "a link cannot change the checks");
+    await student.seesPicture();
+    const solution = readFileSync(new URL("../exercises/raft/raft.lua", import.meta.url), "utf8");
+    await student.write(solution);
+    await student.tab.type("#options", "--seeds 1..2");
+    assert.match((await student.press()).shown, /^No run has broken/);
+    await student.tab.select("#stage", "2");
+    assert.match(await student.text("#verdict"), /has changed/);
+    await student.tab.select("#stage", "1");
+
+    // No situation has seven nodes, so only a random run finds this.
+    await student.write(solution.replace("function node:on_start()", "$& assert(#self.nodes < 7 or self.id ~= 'n7', 'seven')"));
+    await student.tab.type("#options", " --nodes 7 ");
+    assert.match((await student.press()).shown, /^Wrong with seed 1: n7 has failed: raft\.lua:\d+: seven/);
+    assert.match((await student.press("#failed")).shown, /^Wrong: n7 has failed/);
+    assert.equal(await student.text("#replayed"), "--nodes 7 --seed 1");
+    await student.seesPicture();
+    await student.opensTrace();
+    await student.tab.click("#verdict button");
+    assert.match(await student.selection(), /'seven'/);
+    await student.write(solution);
+    assert.match((await student.press("#replay")).shown, /breaks no property/);
+    await student.photograph("project");
+  },
 };
 
 const phoneSteps = {

@@ -27,9 +27,11 @@ function download(name, text) {
   setTimeout(() => URL.revokeObjectURL(href), 60000);
 }
 
-// `uploaded` is called with the editor and the file that the student has chosen.
+// `uploaded` is called with the editor and the file that the student has chosen. A file with a `data-folder` is one of
+// the laboratory's own, which finds it there. It can only be read.
 function makeEditor(source, uploaded) {
-  const name = source.dataset.file;
+  const { file: name, folder } = source.dataset;
+  const isFixed = folder !== undefined;
   const numbers = make("div", { className: "numbers", ariaHidden: "true" });
   const frame = make("div", {}, numbers);
   const chooser = make("input", { type: "file", hidden: true });
@@ -47,7 +49,7 @@ function makeEditor(source, uploaded) {
   // The field is a new one, because the browser's undo would apply its record of the old text to the new.
   const set = (value) => {
     text?.remove();
-    text = make("textarea", { spellcheck: false, wrap: "off", ariaLabel: name, value });
+    text = make("textarea", { spellcheck: false, wrap: "off", ariaLabel: name, readOnly: isFixed, value: isFixed ? source.textContent : value });
     text.setAttribute("autocapitalize", "off");
     text.setAttribute("autocorrect", "off");
     text.addEventListener("input", () => number());
@@ -68,11 +70,11 @@ function makeEditor(source, uploaded) {
 
   source.hidden = true;
   set(source.textContent);
-  const files = make("p", { className: "files" }, chooser,
+  const files = make("p", { className: "files", hidden: isFixed }, chooser,
     Object.assign(button("", "Download", () => download(name, text.value)), { className: "download" }),
     button("", "Upload", () => chooser.click()));
   const box = make("details", { className: "editor", open: !("folded" in source.dataset) }, make("summary", {}, name), frame, files);
-  const editor = { name, box, original: text.value, set, showLine, get: () => text.value };
+  const editor = { name, path: (folder ?? "") + name, box, original: text.value, set, showLine, get: () => text.value };
   chooser.addEventListener("input", (event) => event.stopPropagation());
   chooser.addEventListener("change", async () => {
     if (chooser.files.length > 0) await uploaded(editor, chooser.files[0]);

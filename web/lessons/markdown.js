@@ -1,5 +1,5 @@
 // Lays out a page of the manual (lab/cli/lessons/site_manual.h). It knows the Markdown that those pages use: headings,
-// paragraphs, fenced code, tables, flat lists, code, emphasis and links. A link to what the site lacks stays text.
+// paragraphs, blocks of code, tables, flat lists, code, emphasis and links. A link to what the site lacks stays text.
 "use strict";
 {
   const source = document.getElementById("markdown");
@@ -12,7 +12,7 @@
 
   const link = (text, target) => {
     const address = target.replace(/\.md(?=#|$)/, ".html");
-    return address[0] === "#" || carried.has(address.split("#")[0]) ? [make("a", inline(text), { href: address })] : inline(text);
+    return /^(#|https:)/.test(address) || carried.has(address.split("#")[0]) ? [make("a", inline(text), { href: address })] : inline(text);
   };
 
   const inline = (text) =>
@@ -32,6 +32,7 @@
     const id = heading?.toLowerCase().replace(/[^\w -]/g, "").replaceAll(" ", "-");
     if (heading) return make("h" + level.length, inline(heading), { id });
     if (text.startsWith("```")) return make("pre", [lines.slice(1, -1).join("\n")]);
+    if (text.startsWith("    ")) return make("pre", [text.replace(/^ {4}/gm, "")]);
     if (text.startsWith("|"))
       return make("div", [make("table", [row(lines[0], "th"), ...lines.slice(2).map((line) => row(line, "td"))])], { className: "table" });
     const items = text.split(/^(?:-|\d+\.) /m);
@@ -39,7 +40,7 @@
     return make("p", inline(text));
   };
 
-  const blocks = source.textContent.replace(/^<!--.*?-->\n/gms, "").match(/^```.*?^```$|^\S[^\n]*(?:\n(?!```)[^\n]+)*/gms).map(block);
+  const blocks = source.textContent.replace(/^<!--.*?-->\n/gms, "").match(/^```.*?^```$|^[^\n]+(?:\n(?!```)[^\n]+)*/gms).map(block);
   const contents = blocks.filter((each) => /^H[23]$/.test(each.tagName)).map((each) => make("a", [each.textContent], { href: "#" + each.id }));
   source.replaceWith(make("main", [blocks[0], make("nav", contents), ...blocks.slice(1)]));
 }

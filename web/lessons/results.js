@@ -28,22 +28,25 @@ function makeTrace({ heading, page }) {
   return box;
 }
 
-// The first random run that has failed, from what `lockstep sim` has printed: {sentence, command}, or null.
-function failedRun(printed) {
-  const [, sentence, command] = /^(seed \d+: .*)\n(?:.*\n)*? *replay: lockstep (.*)$/m.exec(printed) ?? [];
-  return command === undefined ? null : { sentence, command };
+// The command that repeats the first random run that has failed, from what `lockstep sim` has printed.
+const replayIn = (printed) => /^(?: {2}replay:|seed \d+ is wrong\..*\n ) lockstep (.*)$/m.exec(printed)?.[1];
+
+// A protocol's violation is a line "seed N: ...". A program's is "wrong: ...", with indented details.
+function verdictOfSimulation({ status, printed }, replayed) {
+  if (status === 0) return ["agrees", replayed ? "This one run breaks no property." : "No run has broken a property."];
+  const violation = /^seed \d+: .*/m.exec(printed)?.[0];
+  const [, wrong, details] = /^wrong: (.*)((?:\n {2}.*)*)/m.exec(printed) ?? [];
+  const seed = /^seed \d+(?= is wrong)/m.exec(printed)?.[0];
+  if (wrong !== undefined) return ["disagrees", `Wrong${seed ? ` with ${seed}` : ""}: ${wrong}`, details];
+  if (violation !== undefined) return ["disagrees", `A random run has found a mistake, with ${violation}`];
+  return ["error", `Error: ${/^(?:lockstep sim|undecided): (.*)/m.exec(printed)?.[1] ?? "what it printed says why."}`];
 }
 
-function verdictOf({ failure, status, printed, verdict, sentence, expectations }, replayed) {
+// Its kind, its sentence, and perhaps details that name more lines.
+function verdictOf(answer, replayed) {
+  const { failure, status, verdict, sentence, expectations } = answer;
   if (failure !== undefined) return ["failed", failure];
-  if (status === 0) return ["agrees", replayed ? "This one run breaks no property." : "No random run has broken a property."];
-  if (status !== undefined) {
-    const failed = failedRun(printed);
-    if (failed !== null) return ["disagrees", `A random run has found a mistake, with ${failed.sentence}`];
-    const wrong = /^wrong: (.*)/m.exec(printed)?.[1];
-    if (wrong !== undefined) return ["disagrees", `Disagrees: ${wrong}`];
-    return ["error", `Error: ${/^lockstep sim: (.*)/m.exec(printed)?.[1] ?? "what it printed says why."}`];
-  }
+  if (status !== undefined) return verdictOfSimulation(answer, replayed);
   if (verdict === 0) return ["agrees", `Agrees: ${expectations === 1 ? "1 expectation holds" : `all ${expectations} expectations hold`}.`];
   return verdict === 1 ? ["disagrees", `Disagrees: ${sentence}`] : ["error", `Error: ${sentence}`];
 }

@@ -3,10 +3,11 @@
 //
 // The page has a section #try with the files (lab/cli/lessons/site_runner.h), and this adds the editors and buttons.
 // `data-scenario` names the script that Run runs, and `data-simulated` has the words of `lockstep sim` for random runs.
-// After a run the section gets the event "ran", with the answer as its detail.
+// The term project has stages in place of a script, and all its runs are drawn. After a run the section gets the event
+// "ran", with the answer as its detail.
 //
-// The page's state is {files, rules, seed, options, replay}. A result is shown only while the state is the one that has
-// given it. A link may carry anybody's text. It goes only into fields, and runs only when a button is pressed.
+// The page's state is {files, rules, seed, options, replay, stage}. A result is shown only while the state is the one
+// that has given it. A link may carry anybody's text. It goes only into fields, and runs only at the press of a button.
 {
   const section = document.getElementById("try");
   const { scenario, simulated } = section.dataset;
@@ -21,21 +22,25 @@
   const rules = [...section.querySelectorAll("[data-rule]:not([data-other])")].map(makeRule);
   const otherRules = [...section.querySelectorAll("[data-other]")].map(makeRule);
   const others = make("details", { hidden: otherRules.length === 0 }, make("summary", {}, "Other rules of the protocol"), ...otherRules);
-  const switches = [...rules, ...otherRules].map((label) => label.firstChild);
+  const switches = [...rules, ...otherRules].map((each) => each.firstChild);
   const field = (id, properties) => make("input", { id, spellcheck: false, autocapitalize: "off", maxLength: 500, ...properties });
+  const stages = [...section.querySelectorAll("[data-stage]")].map((each) => new Option(each.textContent, each.dataset.stage));
+  const isProject = stages.length > 0;
   const fields = {
+    ...(isProject && { stage: make("select", { id: "stage" }, ...stages) }),
     seed: field("seed", { inputMode: "numeric", placeholder: "the script's", maxLength: 20 }),
     options: field("options", { placeholder: "such as --nodes 5 --seeds 1..500" }),
     replay: field("replayed"),
   };
   const row = (hidden, ...children) => make("p", { className: "controls", hidden }, ...children);
+  const label = (text, input) => make("label", {}, text, input);
   const starters = {
-    start: button("start", simulated ? "Run the checks" : "Run", runScript),
+    start: button("start", simulated && scenario ? "Run the checks" : "Run", isProject ? runRandom : runScript),
     draw: button("draw", "Another seed", drawSeed),
     random: button("random", "Try random faults", runRandom),
     replay: button("replay", "Replay", replay),
   };
-  const replayRow = row(true, starters.replay, make("label", {}, "One run ", fields.replay));
+  const replayRow = row(true, starters.replay, label("One run", fields.replay));
   const stop = Object.assign(button("stop", "Stop", () => running?.abort()), { disabled: true });
   const note = make("p", { id: "note", role: "status" });
   const unkept = make("p", { id: "unkept", className: "wrong", role: "alert", hidden: true },
@@ -63,8 +68,9 @@
     const textOr = (value, usual) => (typeof value === "string" ? value : usual);
     for (const editor of editors) editor.set(textOr(given?.files?.[editor.name], editor.original));
     for (const box of switches) box.checked = Array.isArray(given?.rules) && given.rules.includes(box.value);
-    others.open = rules.length === 0 || otherRules.some((label) => label.firstChild.checked);
+    others.open = rules.length === 0 || otherRules.some((each) => each.firstChild.checked);
     for (const [name, input] of Object.entries(fields)) input.value = textOr(given?.[name], "").slice(0, input.maxLength);
+    if (isProject) fields.stage.value ||= stages[0].value;
     replayRow.hidden = !simulated || fields.replay.value === "";
   }
 
@@ -153,12 +159,13 @@
   // ---- running ----
 
   function show(answer, job) {
-    const [kind, sentence] = verdictOf(answer, job.drawn);
-    const places = placesIn(sentence, editors);
-    const failed = kind === "disagrees" && job.command && !job.drawn ? failedRun(answer.printed) : null;
+    const [kind, sentence, details = ""] = verdictOf(answer, job.isReplay);
+    const places = placesIn(sentence + details, editors);
+    const failed = kind === "disagrees" && job.command && !job.isReplay ? replayIn(answer.printed) : undefined;
     const offers = places.map(({ editor, line }) =>
-      button("", places.length > 1 ? `Show line ${line} of ${editor.name}` : `Show line ${line}`, () => editor.showLine(line)));
-    if (failed !== null) offers.push(button("failed", "Replay and draw it", () => replayFailed(failed.command)));
+      button("", editors.length > 1 ? `Show line ${line} of ${editor.name}` : `Show line ${line}`, () => editor.showLine(line)));
+    if (failed !== undefined) offers.push(button("failed", job.drawn ? "Replay it" : "Replay and draw it", () => replayFailed(failed)));
+    if (failed !== undefined && isProject) offers.push(button("shrink", "Make it short", () => replayFailed(`${failed} --shrink short.lua`)));
     Object.assign(result, { kind, words: [sentence, ...offers.flatMap((offer) => [" ", offer])] });
     results.replaceChildren(...makeResults(answer, kind, editors[0].name.replace(/\..*/, ".svg")));
     refresh();
@@ -181,7 +188,7 @@
     results.replaceChildren();
     setRunning(new AbortController());
     progressed("");
-    const files = Object.fromEntries(editors.map((editor) => [editor.name, editor.get()]));
+    const files = Object.fromEntries(editors.map((editor) => [editor.path, editor.get()]));
     const answer = await runInWorker({ ...job, files }, running.signal, progressed);
     setRunning(null);
     show(answer, job);
@@ -199,14 +206,14 @@
     runScript();
   }
 
-  const simulation = () => ["sim", ...wordsOf(simulated)];
+  const simulation = () => ["sim", ...wordsOf(simulated), ...(isProject ? ["--stage", fields.stage.value] : [])];
 
   function runRandom() {
-    run({ command: [...simulation(), ...wordsOf(fields.options.value)] });
+    run({ command: [...simulation(), ...wordsOf(fields.options.value)], drawn: isProject });
   }
 
   function replay() {
-    run({ command: [...simulation(), ...wordsOf(fields.replay.value)], drawn: true });
+    run({ command: [...simulation(), ...wordsOf(fields.replay.value)], drawn: true, isReplay: true });
   }
 
   // The run's options stay in their field, so that it can be tried again after a repair, and be shared.
@@ -223,7 +230,7 @@
     const control = event.ctrlKey || event.metaKey;
     const inField = { seed: runScript, options: runRandom, replayed: replay }[event.target.id];
     if (event.key === "Enter" && (inField || control)) {
-      (inField ?? runScript)();
+      (inField ?? starters.start.onclick)();
     } else if (event.key === "z" && control && goBack !== null) {
       event.preventDefault();
       goBack();
@@ -232,8 +239,10 @@
 
   section.querySelector(".absent").replaceWith(...editors.map((editor) => editor.box),
     make("fieldset", { hidden: switches.length === 0 }, make("legend", {}, "Switch off a rule, so that this happens"), ...rules, others),
-    row(false, starters.start, ...("seeded" in section.dataset ? [make("label", {}, "Seed ", fields.seed), starters.draw] : [])),
-    row(!simulated, starters.random, make("label", {}, "Options ", fields.options)),
+    ...(isProject ? [row(false, starters.start, label("Stage", fields.stage), label("Options", fields.options))] : [
+      row(false, starters.start, ...("seeded" in section.dataset ? [label("Seed", fields.seed), starters.draw] : [])),
+      row(!simulated, starters.random, label("Options", fields.options)),
+    ]),
     replayRow,
     row(false, stop, button("share", "Share", share), button("reset", "Reset", reset)),
     unkept, note, versionList, verdict, results);

@@ -1,7 +1,7 @@
 // The worker that runs one lesson in the module (lab/browser/main.c). cmake/browser_pack.sh puts it behind Emscripten's
 // script, which defines `instantiate`.
 //
-// It is sent {module, files, scenario, seed, rules}, where `files` has a text for each name. It answers with either
+// It is sent {module, files, scenario, seed, rules}, where `files` has a text for each path. It answers with either
 // {verdict, sentence, expectations, printed, picture, traces: [{heading, page}], memory} or {failure, printed, memory}.
 // With the words of a `command` in place of the scenario, the answer is {status, printed, memory}, and with `drawn` it
 // also has the picture and the trace. Until then it may send {progress}. A picture or a page is null if it is too large.
@@ -29,8 +29,10 @@ class Terminal {
     if (descriptor === 2) {
       const lines = (this.#line + text).replaceAll("\x1b[K", "").split("\n").map((line) => line.split("\r").pop());
       this.#line = lines.pop();
-      if (this.#line !== "" && text.includes("\r")) self.postMessage({ progress: this.#line.trim() });
-      text = lines.map((line) => line + "\n").join("");
+      const isProgress = (line) => /^\d+ of \d+ (runs|seeds)|^shrinking: /.test(line);
+      const progress = [this.#line, ...lines].find(isProgress);
+      if (progress !== undefined) self.postMessage({ progress: progress.trim() });
+      text = lines.filter((line) => !isProgress(line)).map((line) => line + "\n").join("");
     }
     const room = PRINTED_MAX / 2 - this.#head.length;
     this.#head += text.slice(0, room);
@@ -94,7 +96,10 @@ function execute(module, words, files, input, memoryMax, terminal) {
   FS.mkdir("/results");
   FS.mkdir("/lesson");
   FS.chdir("/lesson");
-  for (const [name, text] of Object.entries(files)) FS.writeFile(name, text);
+  for (const [path, text] of Object.entries(files)) {
+    if (path[0] === "/") FS.mkdirTree(path.slice(0, path.lastIndexOf("/")));
+    FS.writeFile(path, text);
+  }
   FS.writeFile("/input", input);
   FS.open("/input", "r"); // the descriptors 0, 1 and 2
   for (const descriptor of [1, 2]) {

@@ -8,6 +8,11 @@ static const unsigned char protocols[] = {
     0,
 };
 
+static const unsigned char project[] = {
+#embed "../../../exercises/raft/raft.md" suffix(, )
+    0,
+};
+
 static const unsigned char scenarios[] = {
 #embed "../../../docs/laboratory/scenarios.md" suffix(, )
     0,
@@ -20,6 +25,7 @@ const unsigned char manual_script[] = {
 
 const struct site_manual_page site_manual_pages[] = {
     {"own-protocol", "How to write a protocol", protocols},
+    {"raft", "The task of the term project", project},
     {"scenarios", "The language of scripts", scenarios},
     {0},
 };

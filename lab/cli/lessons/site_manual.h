@@ -6,10 +6,10 @@
 #include <stdio.h>
 
 /* In the order of site_manual_pages. */
-enum { MANUAL_PROTOCOLS = 1, MANUAL_SCENARIOS = 2 };
+enum { MANUAL_PROTOCOLS = 1, MANUAL_PROJECT = 2, MANUAL_SCENARIOS = 4 };
 
 struct site_manual_page {
-    const char *name; /* as in docs/laboratory/, without the ending */
+    const char *name; /* of its file, without the ending */
     const char *title;
     const unsigned char *markdown;
 };

@@ -13,6 +13,7 @@
 #include "lab/cli/lessons/site_rules.h"
 #include "lab/cli/scenario_folder.h"
 #include "lab/own/own.h"
+#include "lab/program/program.h"
 #include "tools/installed.h"
 #include "tools/words.h"
 
@@ -119,18 +120,24 @@ static bool read_exercise(const char *folder, const char *file, struct site_exer
     return true;
 }
 
-/* The file that `lockstep new protocol` writes, with a script that tries it. */
-static void add_own(const char *folder, struct site_exercises *out)
+static char *read_below(const char *folder, const char *file)
 {
     char path[SCENARIO_PATH_SIZE + 2 * NAME_MAX];
-    snprintf(path, sizeof path, "%s/template" OWN_LUA_ENDING, folder);
-    char *protocol = read_text(path);
-    if (protocol != NULL)
-        out->list[out->count++] = (struct site_exercise){.kind = SITE_OWN,
-                                                         .name = lesson_must(strdup("mine")),
-                                                         .title = lesson_must(strdup("A protocol of your own")),
-                                                         .protocol = protocol,
-                                                         .checks = lesson_must(strdup((const char *)runner_own_checks))};
+    snprintf(path, sizeof path, "%s/%s", folder, file);
+    return read_text(path);
+}
+
+/* Takes its two texts, which are NULL if a file is missing. */
+static void add_other(struct site_exercises *out, struct site_exercise other, const char *name, const char *title)
+{
+    if (other.protocol == NULL || other.checks == NULL) {
+        free(other.protocol);
+        free(other.checks);
+        return;
+    }
+    other.name = lesson_must(strdup(name));
+    other.title = lesson_must(strdup(title));
+    out->list[out->count++] = other;
 }
 
 void site_exercises_read(struct site_exercises *out)
@@ -149,7 +156,16 @@ void site_exercises_read(struct site_exercises *out)
             out->count++;
     closedir(directory);
     qsort(out->list, out->count, sizeof out->list[0], by_title);
-    add_own(folder, out);
+    add_other(out,
+              (struct site_exercise){.kind = SITE_PROJECT,
+                                     .protocol = read_below(folder, "raft/raft.lua"),
+                                     .checks = read_below(folder, "raft/situations.lua")},
+              "raft", "The term project: a key-value store on Raft");
+    add_other(out,
+              (struct site_exercise){.kind = SITE_OWN,
+                                     .protocol = read_below(folder, "template" OWN_LUA_ENDING),
+                                     .checks = strdup((const char *)runner_own_checks)},
+              "mine", "A protocol of your own");
 }
 
 void site_exercises_free(struct site_exercises *exercises)
@@ -176,6 +192,26 @@ static void write_exercise(FILE *out, const struct site_exercise *exercise, cons
     write_text(out, "lockstep sim ", name, OWN_LUA_ENDING "</pre>\n");
 }
 
+/* The module looks for the situations in that folder, as it has none of scenarios (lab/cli/sim_program_runs.c). */
+static void write_project(FILE *out, const struct site_exercise *project)
+{
+    static const char *const stages[] = {"elections", "replication", "crashes", "once", "snapshots"};
+    static_assert(sizeof stages / sizeof stages[0] == PROGRAM_STAGES);
+    fputs("<p>Read the task, and fill in the places marked TODO, one stage after another. Run sets up the situations "
+          "of all stages so far, and then makes 100 runs with random faults. It draws the first run that is wrong, or "
+          "else the last.</p>\n<section id=\"try\" data-simulated=\"--bin raft.lua --workload raft --log-stderr\">\n",
+          out);
+    site_manual_write_links(out, MANUAL_PROJECT);
+    write_file(out, "", "raft", ".lua", project->protocol);
+    write_file(out, " hidden data-folded data-folder=\"/exercises/raft/\"", "situations", ".lua", project->checks);
+    for (size_t i = 0; i < PROGRAM_STAGES; i++)
+        fprintf(out, "<p hidden data-stage=\"%zu\">%zu: %s</p>\n", i + 1, i + 1, stages[i]);
+    end_section(out);
+    fputs("<h2>On the command line</h2>\n<p>Download your file, and run this command in its folder.</p>\n"
+          "<pre>lockstep sim --bin raft.lua --workload raft --stage 1 --diagram wrong.svg</pre>\n",
+          out);
+}
+
 void site_exercise_write_page(FILE *out, const struct site_exercise *exercise)
 {
     fputs("<nav class=\"above\"><a href=\"../index.html\">All lessons</a></nav>\n", out);
@@ -187,6 +223,9 @@ void site_exercise_write_page(FILE *out, const struct site_exercise *exercise)
               "too.</p>\n",
               out);
         write_exercise(out, exercise, " hidden data-folded");
+        break;
+    case SITE_PROJECT:
+        write_project(out, exercise);
         break;
     case SITE_OWN:
         fputs("<p>The first file is a small protocol that works. Change it into yours, or upload one. The second file "
@@ -201,13 +240,13 @@ void site_exercises_write_list(FILE *out)
 {
     struct site_exercises exercises;
     site_exercises_read(&exercises);
-    if (exercises.count == 0)
-        return;
-    fputs("<details id=\"exercises\" open><summary>Exercises: write a protocol yourself</summary><ul>\n", out);
+    if (exercises.count > 0)
+        fputs("<details id=\"exercises\" open><summary>Exercises: write a protocol yourself</summary><ul>\n", out);
     for (const struct site_exercise *at = exercises.list; at < exercises.list + exercises.count; at++) {
         write_address(out, "<li><a href=\"exercises/", span_string(at->name), ".html\">");
         write_text(out, "", at->title, "</a>\n");
     }
-    fputs("</ul></details>\n", out);
+    if (exercises.count > 0)
+        fputs("</ul></details>\n", out);
     site_exercises_free(&exercises);
 }

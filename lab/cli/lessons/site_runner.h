@@ -3,7 +3,7 @@
  *     laboratory.js                         the laboratory as WebAssembly (cmake/browser.cmake), if it is given
  *     runner.js, runner.css                 the editors and buttons of the pages
  *     traces/frame.html, traces/frame.js    shows a trace that a page has made
- *     exercises/NAME.html                   an exercise, or a protocol of one's own
+ *     exercises/NAME.html                   an exercise, the term project, or a protocol of one's own
  *     manual/                               the pages of the manual that the editors link to (site_manual.h)
  *
  * The pages are the same with and without laboratory.js. Without it runner.js does nothing, and they say what to do. */
@@ -28,12 +28,12 @@ void lesson_runner_write(FILE *out, const struct lesson *lesson, bool has_group)
 enum { SITE_EXERCISES_MAX = 32 };
 
 struct site_exercise {
-    enum { SITE_EXERCISE, SITE_OWN } kind;
+    enum { SITE_EXERCISE, SITE_PROJECT, SITE_OWN } kind;
     char *name, *title, *protocol, *checks; /* the last two are the texts of its files */
 };
 
 struct site_exercises {
-    struct site_exercise list[SITE_EXERCISES_MAX + 1]; /* by title, which begins with their number; then the other kinds */
+    struct site_exercise list[SITE_EXERCISES_MAX + 2]; /* by title, which begins with their number; then the others */
     size_t count;
 };
 
