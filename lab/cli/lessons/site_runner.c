@@ -155,7 +155,7 @@ void site_exercises_read(struct site_exercises *out)
             read_exercise(folder, entry->d_name, &out->list[out->count]))
             out->count++;
     closedir(directory);
-    qsort(out->list, out->count, sizeof out->list[0], by_title);
+    size_t numbered = out->count;
     add_other(out,
               (struct site_exercise){.kind = SITE_PROJECT,
                                      .protocol = read_below(folder, "raft/raft.lua"),
@@ -166,6 +166,7 @@ void site_exercises_read(struct site_exercises *out)
                                      .protocol = read_below(folder, "template" OWN_LUA_ENDING),
                                      .checks = strdup((const char *)runner_own_checks)},
               "mine", "A protocol of your own");
+    qsort(out->list, numbered, sizeof out->list[0], by_title);
 }
 
 void site_exercises_free(struct site_exercises *exercises)
@@ -240,13 +241,13 @@ void site_exercises_write_list(FILE *out)
 {
     struct site_exercises exercises;
     site_exercises_read(&exercises);
-    if (exercises.count > 0)
-        fputs("<details id=\"exercises\" open><summary>Exercises: write a protocol yourself</summary><ul>\n", out);
+    if (exercises.count == 0)
+        return;
+    fputs("<details id=\"exercises\" open><summary>Exercises: write a protocol yourself</summary><ul>\n", out);
     for (const struct site_exercise *at = exercises.list; at < exercises.list + exercises.count; at++) {
         write_address(out, "<li><a href=\"exercises/", span_string(at->name), ".html\">");
         write_text(out, "", at->title, "</a>\n");
     }
-    if (exercises.count > 0)
-        fputs("</ul></details>\n", out);
+    fputs("</ul></details>\n", out);
     site_exercises_free(&exercises);
 }
