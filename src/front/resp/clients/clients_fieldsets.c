@@ -5,11 +5,22 @@
 #include "front/resp/core/front_wrapper.h"
 #include "service/kv/types/hash/fieldsets.h"
 
+static const char no_memory[] = "OOM no memory left to hold the request";
+
+struct client_fieldsets *client_fieldsets_make(struct connection *connection)
+{
+    struct heap *heap = connection->front->heap;
+    struct client_fieldsets **own = connection_state(connection, FRONT_PART_fieldsets);
+    if (*own == NULL && (*own = heap_alloc(heap, sizeof **own)) != NULL)
+        **own = (struct client_fieldsets){.sets.heap = heap, .foreseen.heap = heap};
+    return *own;
+}
+
 static const char *change(const struct front_call *call, struct buffer *sets, int64_t *discarded)
 {
     struct buffer encoded = {.heap = call->front->heap};
     struct command command;
-    const char *error = "OOM no memory left to hold the request";
+    const char *error = no_memory;
     if (front_encode(&encoded, call->spec->op, 0, &call->words, 1) && command_open(buffer_span(&encoded), &command))
         error = fieldsets_change(sets, command.op, command.arguments, (uint64_t)call->front->now_ns, discarded);
     buffer_free(&encoded);
@@ -19,7 +30,8 @@ static const char *change(const struct front_call *call, struct buffer *sets, in
 void front_himport(struct front_call *call, struct buffer *reply)
 {
     int64_t discarded;
-    const char *error = change(call, &client_fieldsets_of(call->connection)->sets, &discarded);
+    struct client_fieldsets *own = client_fieldsets_make(call->connection);
+    const char *error = own != NULL ? change(call, &own->sets, &discarded) : no_memory;
     if (error != NULL)
         (void)reply_error(reply, error);
     else if (call->spec->op == OP_HIMPORT_PREPARE)
@@ -30,37 +42,37 @@ void front_himport(struct front_call *call, struct buffer *reply)
 
 void client_fieldsets_free(struct connection *connection)
 {
-    struct client_fieldsets *own = client_fieldsets_of(connection);
-    buffer_free(&own->sets);
-    buffer_free(&own->foreseen);
-    own->foresees = false;
+    struct client_fieldsets **own = connection_state(connection, FRONT_PART_fieldsets);
+    if (*own == NULL)
+        return;
+    buffer_free(&(*own)->sets);
+    buffer_free(&(*own)->foreseen);
+    heap_free(connection->front->heap, *own);
+    *own = NULL;
 }
 
 /* HIMPORT SET is encoded when MULTI collects it, but the others are executed only after EXEC. */
 static enum front_outcome foresee(struct front_call *call)
 {
     struct client_fieldsets *own = client_fieldsets_of(call->connection);
-    if (!front_multi_open(call->connection)) {
+    bool collects = front_multi_open(call->connection);
+    if (!collects && own != NULL) {
         buffer_free(&own->foreseen);
         own->foresees = false;
-    } else if (fieldsets_are_changed_by(call->spec->op)) {
-        if (!own->foresees && own->sets.size > 0 && !buffer_append(&own->foreseen, own->sets.data, own->sets.size))
-            return front_refuse(call, "OOM no memory left to hold the request");
+    } else if (collects && fieldsets_are_changed_by(call->spec->op)) {
+        if ((own = client_fieldsets_make(call->connection)) == NULL ||
+            (!own->foresees && own->sets.size > 0 && !buffer_append(&own->foreseen, own->sets.data, own->sets.size)))
+            return front_refuse(call, no_memory);
         own->foresees = true;
         (void)change(call, &own->foreseen, &(int64_t){0});
     }
     return FRONT_PASSED;
 }
 
-static void begin(struct connection *connection)
-{
-    struct client_fieldsets *own = client_fieldsets_of(connection);
-    own->sets.heap = own->foreseen.heap = connection->front->heap;
-}
-
 static size_t connection_bytes(const struct connection *connection)
 {
-    return client_fieldsets_of(connection)->sets.capacity + client_fieldsets_of(connection)->foreseen.capacity;
+    const struct client_fieldsets *own = client_fieldsets_of(connection);
+    return own != NULL ? sizeof *own + own->sets.capacity + own->foreseen.capacity : 0;
 }
 
 /* A member of an older build does not know the keys of these commands, so it would not refuse a transaction for them
@@ -84,8 +96,8 @@ static bool attends_op(const struct command_spec *spec)
 
 const struct front_part fieldsets_front_part = {
     .name = "fieldsets",
-    .connection_size = sizeof(struct client_fieldsets),
-    .on_connection = {[CONNECTION_MADE] = begin, [CONNECTION_FREED] = client_fieldsets_free},
+    .connection_size = sizeof(struct client_fieldsets *),
+    .on_connection[CONNECTION_FREED] = client_fieldsets_free,
     .connection_bytes = connection_bytes,
     .attends_op = attends_op,
     .gate = {[GATE_ADMIT] = admit, [GATE_TAKE] = foresee},

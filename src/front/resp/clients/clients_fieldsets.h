@@ -12,10 +12,14 @@ struct client_fieldsets {
     bool foresees;
 };
 
+/* NULL until the connection needs them, so that an idle one stays small. */
 static inline struct client_fieldsets *client_fieldsets_of(const struct connection *connection)
 {
-    return connection_state(connection, FRONT_PART_fieldsets);
+    return *(struct client_fieldsets **)connection_state(connection, FRONT_PART_fieldsets);
 }
+
+/* NULL: the heap is full. */
+struct client_fieldsets *client_fieldsets_make(struct connection *connection);
 
 /* HIMPORT PREPARE, DISCARD and DISCARDALL. */
 front_plain front_himport;

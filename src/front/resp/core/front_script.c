@@ -56,6 +56,8 @@ static bool script_encode(struct buffer *out, const struct front_call *call)
 struct span front_carried_fields(const struct front_call *call)
 {
     const struct client_fieldsets *own = client_fieldsets_of(call->connection);
+    if (own == NULL)
+        return (struct span){0};
     bool is_foreseen = own->foresees && front_multi_open(call->connection);
     return fieldsets_find(buffer_span(is_foreseen ? &own->foreseen : &own->sets), call_argument(call, 3));
 }

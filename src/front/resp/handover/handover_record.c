@@ -158,11 +158,15 @@ static void packing_login(struct packing *packing, struct connection *connection
 
 static bool has_fieldsets(const struct connection *connection)
 {
-    return client_fieldsets_of(connection)->sets.size > 0 || client_fieldsets_of(connection)->foresees;
+    return client_fieldsets_of(connection) != NULL;
 }
 
 static void packing_fieldsets(struct packing *packing, struct client_fieldsets *own)
 {
+    if (own == NULL) {
+        packing->failed = true;
+        return;
+    }
     packing_buffer(packing, &own->sets, 0);
     own->foresees = packing_flag(packing, own->foresees);
     packing_buffer(packing, &own->foreseen, 0);
@@ -219,6 +223,6 @@ void packing_connection(struct packing *packing, struct connection *connection)
     if (reads(packing) ? packing->in.size > 0 : wishes->takes_redirects || has_fieldsets(connection)) /* optional too */
         wishes->takes_redirects = packing_flag(packing, wishes->takes_redirects);
     if (reads(packing) ? packing->in.size > 0 : has_fieldsets(connection))
-        packing_fieldsets(packing, client_fieldsets_of(connection));
+        packing_fieldsets(packing, client_fieldsets_make(connection));
     consistency_review(connection);
 }
