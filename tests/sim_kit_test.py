@@ -107,6 +107,7 @@ class Lua(Kit):
                  (r'"elements", self.elements', '"elements", { [2] = 1 }', "neither 1 to n"),
                  (r'"elements", self.elements', '"elements", self', "a function"),
                  (r"self:send\(self.nodes\[.*?\],", "self:send(2,", "a node's name is like n1"),
+                 ("node:learn", "node:load", "every node has the method `load`"),
                  ("return node", "", "must return the table"),
                  (r"self:learn\(body.elements\)",
                   'while true do self:send(self.id, { type = "gossip" }) end', "floods")]

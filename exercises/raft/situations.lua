@@ -1,7 +1,8 @@
 -- The situations of the term project. `lockstep sim --workload raft` sets them up one after another, as far as --stage
 -- goes. Raft's rules and the clients' results are checked all the while, and each ends with a time without faults.
 --
--- A stalled node handles messages, but its timers wait. That is how a script decides who stands for election.
+-- A stalled node handles messages, but its timers wait. That is how a script decides who stands for election. A stalled
+-- leader may never step down, so no election here needs its vote.
 local nodes
 
 local function begin(first_stage, title, count)
@@ -182,20 +183,13 @@ if begin(2, "a node with a long log of an old term stands for election") then
     diverge(4, 1)
     heal()
     cut { 2 }
-    lose { src = 1, type = "append_entries", term = term_of(1) }
-    -- It learns of the new term from a request for its vote.
-    only(3)
-    local unheard = lose { dest = 3, type = "request_vote_reply" }
-    wait { src = 3, type = "request_vote" }
-    wait "10ms"
-    heal(unheard)
     only(1)
     wait "1s"
     lead(3)
 end
 
 for _, sizes in ipairs { { 3, 1 }, { 2, 3 } } do
-    if begin(2, "a deposed leader's " .. sizes[1] .. " entries give way to " .. sizes[2] .. ", and it leads again") then
+    if begin(2, "a deposed leader's " .. sizes[1] .. " entries give way to " .. sizes[2] .. ", and it leads again", 5) then
         diverge(sizes[1], sizes[2])
         stall(2)
         lead(3)
@@ -272,12 +266,25 @@ if begin(2, "an acknowledgement arrives when its entries have been replaced", 5)
     wait(math.max(sent_at + 5100 - now(), 1) .. "ms")
 end
 
-if begin(2, "a follower with entries of a deposed leader hears of a commit") then
-    diverge(3, 3)
+if begin(2, "a follower matches less than the leader has committed, and has more", 5) then
+    lead(1)
+    local deaf = lose { type = "append_entries_reply" }
+    ask_once(1, append())
+    wait "200ms"
+    cut { 1 }
+    heal(deaf)
+    for _ = 1, 2 do ask_once(1, append()) end
+    wait "10ms"
+    lead(2)
+    for _ = 1, 3 do serve(2, append "y") end
+    wait "200ms"
+    lead(3)
+    serve(3, append "y")
     heal()
-    wait "300ms"
+    wait "1s"
     lead(1)
     serve(1, get())
+    serve(1, get "y")
 end
 
 ---- 3: crashes ----
@@ -324,6 +331,21 @@ if begin(3, "the leader crashes right after it has answered") then
     wait "1s"
     lead(1)
     serve(1, get())
+end
+
+if begin(3, "a follower crashes after its entries have been replaced") then
+    diverge(3, 0)
+    heal()
+    cut { 3 }
+    serve(2, append "y")
+    crash(2)
+    crash(1, "5ms")
+    wait "10ms"
+    heal()
+    only(3)
+    wait "1s"
+    lead(1)
+    serve(1, get "y")
 end
 
 if begin(3, "all nodes crash") then
@@ -389,6 +411,8 @@ end
 
 if begin(5, "the log stays short") then
     lead(1)
+    resume(2)
+    resume(3)
     fill(1)
     fill(1)
     for node = 1, 3 do

@@ -192,7 +192,7 @@ static int run(int argc, char **argv)
         subcommand_refuse(&cli_sim_program, "--concurrency makes more than the limit of %d clients",
                           PROGRAM_CLIENTS_MAX);
     if (program->workload == PROGRAM_RAFT && program->node_count == 1)
-        subcommand_refuse(&cli_sim_program, "the workload raft is judged by messages, so it needs at least two nodes");
+        subcommand_refuse(&cli_sim_program, PROGRAM_RAFT_ALONE);
     const char *outputs[] = {PICTURE_PATHS(arguments.pictures), arguments.history_path, arguments.shrink_path};
     subcommand_spare_files(&cli_sim_program, arguments.path, outputs, sizeof outputs / sizeof outputs[0]);
     if (arguments.scenario_path != NULL)

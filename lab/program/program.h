@@ -24,6 +24,7 @@ enum { PROGRAM_NODES_MAX = 100, PROGRAM_CLIENTS_MAX = 2000, PROGRAM_STAGES = 5 }
 #define PROGRAM_WORKLOADS                                                                                              \
     "echo|unique-ids|broadcast|g-set|g-counter|pn-counter|lin-kv|kafka|txn-list-append|txn-rw-register|raft"
 enum { PROGRAM_RAFT = 10, PROGRAM_UNSET = 99 };
+#define PROGRAM_RAFT_ALONE "the workload raft is judged by messages, so it needs at least two nodes"
 #define PROGRAM_TOPOLOGIES "grid|line|total|tree|tree2|tree3|tree4"
 enum program_topology { TOPOLOGY_GRID, TOPOLOGY_LINE, TOPOLOGY_TOTAL, TOPOLOGY_TREE, TOPOLOGY_TREE2 };
 #define PROGRAM_LATENCIES "constant|uniform|exponential"

@@ -72,10 +72,18 @@ static int reply(lua_State *state)
     return send_body(state, 4, 3);
 }
 
+/* Of a timer or a stored value. */
+static const char *name_at(lua_State *state, int at)
+{
+    const char *name = luaL_checkstring(state, at);
+    json_decref(json_from_lua(state, at));
+    return name;
+}
+
 static int set_timer(lua_State *state)
 {
     struct lua_node *node = called(state);
-    const char *name = luaL_checkstring(state, 2);
+    const char *name = name_at(state, 2);
     node_set_timer(node->run, node->place, name, fmax(luaL_checknumber(state, 3), 0));
     return 0;
 }
@@ -105,7 +113,7 @@ static int draw(lua_State *state)
 static int store(lua_State *state)
 {
     struct lua_node *node = called(state);
-    const char *key = luaL_checkstring(state, 2);
+    const char *key = name_at(state, 2);
     luaL_checkany(state, 3);
     node_store(node->run, node->place, key, json_from_lua(state, 3));
     return 0;
@@ -202,7 +210,9 @@ static int begin(lua_State *state)
         return luaL_error(state, "the file must return the table of its handlers");
     if (lua_getfield(state, 1, "messages") != LUA_TNIL && lua_getfield(state, 1, "requests") != LUA_TNIL)
         return luaL_error(state, "this file is a protocol, which `lockstep sim` takes without --bin");
-    lua_settop(state, 1);
+    for (const luaL_Reg *method = methods; method->name != NULL; method++, lua_settop(state, 1))
+        if (lua_getfield(state, 1, method->name) != LUA_TNIL)
+            return luaL_error(state, "every node has the method `%s`; give your own another name", method->name);
     luaL_setfuncs(state, methods, 0);
     node_of(state)->self = luaL_ref(state, LUA_REGISTRYINDEX);
     return 0;
@@ -215,7 +225,7 @@ static bool call(struct lua_node *node, int arguments)
     int results;
     node->lua.steps_left = STEPS_MAX;
     const char *error = scenario_lua_resume(&node->lua, node->lua.state, arguments, &results, why, sizeof why);
-    if (error != NULL)
+    if (error != NULL && !node->run->nodes[node->place].is_dying) /* else it has crashed before it got there */
         run_fail(node->run, node->place, "n%u has failed: %.600s\n  it got%s: %.600s", node->place + 1, error,
                  node->run->handed != NULL && node->run->handed->from == NOBODY ? " the timer" : "",
                  node->run->handed != NULL ? node->run->handed->line : "nothing yet");

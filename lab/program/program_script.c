@@ -89,6 +89,8 @@ static int group(lua_State *state)
             set_option(state, &options, name, value);
     if (options.workload == PROGRAM_UNSET)
         return luaL_error(state, "group needs a `workload`, unless the command line has --workload");
+    if (options.workload == PROGRAM_RAFT && options.node_count == 1)
+        return luaL_error(state, PROGRAM_RAFT_ALONE);
     snprintf(script->models, sizeof script->models, "%s", options.models);
     options.models = script->models;
     const char *title = json_string_value(json_object_get(fields, "title"));
@@ -171,7 +173,10 @@ static void push_message(lua_State *state, const struct run *run, size_t place)
 static int fail(lua_State *state, const char *sentence)
 {
     struct run *run = run_of(state);
-    luaL_where(state, 1);
+    int level = 1;
+    while (lua_getstack(state, level + 1, &(lua_Debug){0}))
+        level++;
+    luaL_where(state, level); /* the script's own line, and not that of a function which it has called */
     run_fail(run, NOBODY, "%s\n  expected at %.*s", sentence, (int)beyond(lua_rawlen(state, -1), 2),
              lua_tostring(state, -1));
     return luaL_error(state, "the run has ended");

@@ -85,7 +85,7 @@ static double seconds(int64_t time_ns)
 static void read_pieces(struct run *run, const struct operation *get, uint32_t *places)
 {
     uint32_t count = 0;
-    for (const char *at = value_of(get); *at != '\0' && run->verdict == PROGRAM_OK;) {
+    for (const char *at = value_of(get); run->verdict == PROGRAM_OK && *at != '\0';) {
         char *end;
         unsigned long number = strtoul(at, &end, 10);
         const struct operation *append = number - 1 < run->operation_count ? &run->operations[number - 1] : NULL;

@@ -314,13 +314,17 @@ static void check_traffic(struct run *run, uint32_t from, uint32_t to, const jso
     link->after = after;
     link->entry_count = count;
     link->repetitions += run->now_ns - link->since_ns > STUCK_MS * NS_PER_MS;
-    if (++link->count > MESSAGES_A_SECOND_MAX ||
-        link->repetitions > REPETITIONS_A_SECOND_MAX + 2 * (run->operation_count - link->requests_before))
+    if (++link->count > MESSAGES_A_SECOND_MAX)
         run_fail(
             run, from,
-            "n%u floods n%u: the limit is %d messages a second, or %d with the same entries. Do they keep answering "
-            "each other without getting further?\n  the last: %s",
-            from + 1, to + 1, MESSAGES_A_SECOND_MAX, REPETITIONS_A_SECOND_MAX, json_text(body));
+            "n%u and n%u flood their link: the limit is %d messages a second. If each reply leads to a new request, "
+            "every duplicate and every heartbeat begins one more exchange that never ends.",
+            from + 1, to + 1, MESSAGES_A_SECOND_MAX);
+    if (link->repetitions > REPETITIONS_A_SECOND_MAX + 2 * (run->operation_count - link->requests_before))
+        run_fail(run, from,
+                 "n%u has sent n%u the same entries more than the limit of %d times a second. Do they keep answering "
+                 "each other without getting further?\n  the last: %s",
+                 from + 1, to + 1, REPETITIONS_A_SECOND_MAX, json_text(body));
 }
 
 void raft_sent(struct run *run, uint32_t from, uint32_t to, json_t *body)

@@ -3,6 +3,7 @@
 Under `lockstep sim --bin` the laboratory provides all of them, so the program runs in virtual time and a seed repeats
 its run. Anywhere else it runs in real time, and its storage is only memory.
 """
+import ctypes
 import gc
 import json
 import os
@@ -108,10 +109,12 @@ class Node:
         self.__write('["done"]' if VIRTUAL else "", is_last=True)
 
     def __run_in_steps(self) -> None:
+        prctl = ctypes.CDLL(None).prctl
         gc.freeze()  # or each child copies all pages that the collector visits
         while (child := os.fork()) != 0:  # each life is a new process, and that is quicker than a new Python
             if (status := os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])) != 99:
                 sys.exit(status if status >= 0 else 128 - status)
+        prctl(1, 9)  # PR_SET_PDEATHSIG, SIGKILL: even a child that loops ends with its parent
         self.__write('["kit","forks"]', is_last=True)
         for line in sys.stdin.buffer:
             if "crash" in (step := _decode(line.decode())[0]):

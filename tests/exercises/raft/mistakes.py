@@ -76,6 +76,8 @@ MISTAKES = {
          '            self.store("log", self.log)\n'
          "        self.acknowledge(sender, True, index)\n",
          '        self.acknowledge(sender, True, index)\n        self.store("log", self.log)\n')]),
+    "stores-only-a-longer-log": (3, "without the committed entry", [
+        ('        if body["entries"]:\n', '        if len(self.log) > len(self.load("log", [])):\n')]),
     "leader-does-not-store": (3, "without the committed entry", [
         ('"request": body})\n        self.store("log", self.log)\n', '"request": body})\n')]),
     "executes-again": (4, "executed twice", [(' and request["number"] > self.numbers.get(client, 0)', "")]),
