@@ -65,6 +65,11 @@ class Project(Student):
         (self.folder / "raft.lua").write_text(text.replace("self.votes <= #self.nodes", "self.votes < #self.nodes"))
         self.sim(1, "with the votes of 2 of 4", "raft.lua", "--stage", "1", "--seed", "1")
 
+    def test_an_empty_entry_at_the_election_does_not_hide_figure_8(self):
+        text = (SOLUTIONS / "raft.lua").read_text()
+        (self.folder / "raft.lua").write_text(text.replace(" and self:term_at(index) == self.term", ""))
+        self.sim(1, "^Figure 8: .*from before its term", "raft.lua", "--stage", "2")
+
     def test_a_kit_that_outlives_its_crash_gains_nothing(self):
         kit = self.folder / "lockstep_kit.py"
         kit.write_text(kit.read_text().replace("os._exit(99)",

@@ -203,10 +203,10 @@ for _, sizes in ipairs { { 3, 1 }, { 2, 3 } } do
     end
 end
 
-if begin(2, "Figure 8: an entry of an old term reaches a majority", 5) then
+local function figure_8(count)
     lead(1)
     cut { 1, 2 }
-    ask_once(1, append())
+    for _ = 1, count do ask_once(1, append()) end
     wait "10ms"
     lose { src = 5, type = "append_entries" }
     elect(5)
@@ -222,6 +222,9 @@ if begin(2, "Figure 8: an entry of an old term reaches a majority", 5) then
     resume(5)
     wait "1s"
 end
+
+if begin(2, "Figure 8: an entry of an old term reaches a majority", 5) then figure_8(1) end
+if begin(2, "Figure 8: entries of an old term reach a majority a few at a time", 5) then figure_8(12) end
 
 if begin(2, "an old append_entries arrives after a newer one") then
     lead(1)
