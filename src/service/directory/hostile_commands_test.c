@@ -51,7 +51,7 @@ static uint16_t some_op(struct random *random)
         break;
     }
     for (;;) {
-        uint16_t op = (uint16_t)random_below(random, 1024);
+        uint16_t op = (uint16_t)random_below(random, OP_END);
         if (command_by_op(op) != NULL)
             return op;
     }
@@ -92,7 +92,11 @@ static void append_argument(struct hostile *h, struct buffer *out, uint32_t dept
 static void append_command(struct hostile *h, struct buffer *out, uint32_t depth)
 {
     uint32_t argc = (uint32_t)random_below(&h->random, ARGUMENTS_MAX + 1);
-    size_t at = command_begin(out, some_op(&h->random), (uint16_t)random_u64(&h->random), argc);
+    uint16_t flags = (uint16_t)random_u64(&h->random), op = some_op(&h->random);
+    const struct command_spec *spec = command_by_op(op);
+    if (spec != NULL && (spec->flags & CMD_BLOCKING) != 0) /* else all later updates would be deferred behind it */
+        flags &= (uint16_t)~KV_FLAG_HURRIED;
+    size_t at = command_begin(out, op, flags, argc);
     assert_int_not_equal(at, SIZE_MAX);
     for (uint32_t i = 0; i < argc; i++)
         append_argument(h, out, depth);
