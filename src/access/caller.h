@@ -17,7 +17,7 @@ struct caller {
     uint64_t id;             /* later callers have higher ones */
     uint32_t group;          /* of its requests that are with the node */
     uint32_t reads, updates; /* that are with the node */
-    uint32_t trials;         /* of the reads, those that are writes which probably change nothing: none, or all */
+    uint32_t trials : 24;    /* of the reads, those that are writes which probably change nothing: none, or all */
     uint8_t db;
 };
 

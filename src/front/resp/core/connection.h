@@ -138,7 +138,8 @@ struct connection {
     void *host_data;
     struct caller caller; /* its user is never NULL */
     uint32_t place, generation;
-    uint32_t attending; /* the parts that must see its commands (part.h) */
+    uint32_t attending;    /* the parts that must see its commands (part.h) */
+    uint32_t slot_changes; /* node_slot_changes, when its oldest request was routed */
 
     struct parked stall; /* its next command */
     struct resp_parser parser;
@@ -186,15 +187,14 @@ struct connection {
     bool has_failed_trials : 1; /* they are in their slots (front_trial.h) */
 
     bool head_awaited; /* the request before the deferred ones has had its turn */
+    bool scatters;     /* its requests are at several shards, and more may join (cluster/cluster_scatter.c) */
     uint16_t lists;    /* a bit for each that it is in */
+    bool gathers;      /* its stretch has not begun, so that more may join */
+    uint8_t leads;     /* so many more times it begins a stretch with its first command */
     uint32_t deferred; /* slots */
     uint32_t last_write_group;
     struct patience patience; /* of the deferred slots */
-    uint32_t stretch;         /* the last so many of them are to run as one transaction (tx/stretch.c), */
-    bool gathers;             /* which has not begun, so that more may join */
-    uint8_t leads;            /* so many more times it begins a stretch with its first command */
-    bool scatters;            /* its requests are at several shards, and more may join (cluster/cluster_scatter.c) */
-    uint32_t slot_changes;    /* node_slot_changes, when its oldest request was routed */
+    uint32_t stretch;         /* the last so many of them are to run as one transaction (tx/stretch.c) */
     uint32_t stretch_group;   /* of all commands of the stretch, or GROUP_SEVERAL */
     struct connection *rider; /* the next connection whose stretch is in the same batch (tx/batch.c) */
 

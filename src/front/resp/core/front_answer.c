@@ -68,7 +68,8 @@ void front_ordered(void *context, uint64_t cookie)
     if (slot->kind != SLOT_READ)
         return;
     slot->kind = SLOT_UPDATE;
-    connection->caller.trials -= slot->meaning == MEANING_WRITE;
+    if (slot->meaning == MEANING_WRITE)
+        connection->caller.trials--;
     connection->caller.reads--;
     connection->caller.updates++;
     if (connection->stall.reason != NULL)

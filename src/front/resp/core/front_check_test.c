@@ -56,7 +56,9 @@ static void test_faults_in_the_order_of_replies(void **state)
     PLANT(*slot_at(writer, 0), ((struct slot){.kind = SLOT_UPDATE, .deferred = true}), "REPLIES-2 a deferred");
     PLANT(*slot_at(reader, 2), *slot_at(writer, 0), "REPLIES-3");
     PLANT(reader->caller.reads, 1, "REPLIES-4");
-    PLANT(reader->caller.trials, 1, "REPLIES-4");
+    struct caller trying = reader->caller;
+    trying.trials = 1;
+    PLANT(reader->caller, trying, "REPLIES-4");
     PLANT(writer->caller.updates, 0, "REPLIES-4");
     PLANT(writer->deferred, 1, "REPLIES-4");
 }

@@ -139,7 +139,8 @@ static enum front_outcome submit(struct front_call *call)
     reserve_promise(connection, slot, promise);
     node_request_commit(front->node, group, !by_log, connection_cookie(connection, sequence));
     front_submitted(connection, group, by_log);
-    connection->caller.trials += tried;
+    if (tried)
+        connection->caller.trials++;
     return FRONT_DONE;
 }
 
