@@ -79,7 +79,7 @@ def made(program: str) -> str:
               "Traces and diagrams": [option for option in options(help_of(program, "diagram")) if "--" in option[0]]}
     page = ""
     for name in re.findall(r"^  (?!help )(\S+) ", help_of(program), re.M):
-        nested = re.findall(rf"`lockstep help ({name} \w+)`", help_of(program, name))  # such as `plan shards`
+        nested = re.findall(rf"`lockstep help ({name} [\w-]+)`", help_of(program, name))  # such as `plan shards`
         page += "".join(subcommand(program, each, shared) for each in [name, *nested])
     return page + "".join(section(title, "", common) for title, common in shared.items())
 
