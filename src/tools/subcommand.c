@@ -12,7 +12,7 @@
 #include "tools/cli.h"
 #include "protocol/registry.h"
 
-enum { LABEL_SIZE = 100, LINE_WIDTH = 118, COLUMN_MAX = 28 };
+enum { LABEL_SIZE = 160, LINE_WIDTH = 118, COLUMN_MAX = 28 };
 
 static bool is_end(const struct option *option)
 {
