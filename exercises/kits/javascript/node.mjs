@@ -1,4 +1,3 @@
-#!/usr/bin/env node
 // A set that only grows, and survives crashes and partitions: a node stores it, and keeps telling it to others.
 //
 //     lockstep sim --bin node.mjs --workload g-set --nemesis partition,kill,loss --nemesis-interval 1 --seeds 1..20
