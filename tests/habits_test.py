@@ -273,7 +273,7 @@ def check_password(folder):
         ask, load = ("status", "-p", str(server.port)), ("bench", "-p", str(server.port), "-n", "100", "-c", "2", "-q")
         assert run({"REDISCLI_AUTH": word}, *ask).returncode == 0
         assert "REDISCLI_AUTH" in (said := run({}, *ask).stdout), said
-        assert "--user" in said and "is a node running" not in said, said
+        assert "LOCKSTEP_CLI_USER" in said and "is a node running" not in said, said
         assert "another password" in (said := run({"REDISCLI_AUTH": "x"}, *ask).stdout), said
         assert "LOCKSTEP_CLI_USER" in said, said
         assert " errors=0 " in (said := run({"REDISCLI_AUTH": word}, *load).stdout), said
