@@ -25,8 +25,8 @@ enum { VALUES = 5 };
 LOCKSTEP_MESSAGE(value);
 
 struct state {
-    bool asked[VALUES + 1];     /* by value: a client has asked this node to broadcast it */
-    int delivered[VALUES + 1];  /* by value: how often */
+    bool asked[VALUES + 1];    /* by value: a client has asked this node to broadcast it */
+    int delivered[VALUES + 1]; /* by value: how often */
     /* TODO: what else must a node remember? */
 };
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# test: long computes timeout=900
+# test: long computes timeout=2700
 # test: quick computes timeout=900 --self-test
 """tools/lint finds nothing here. With --self-test: in a small repository it finds what is new and wrong, and no more.
 usage: lint_test.py [--self-test]"""

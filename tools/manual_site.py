@@ -67,7 +67,7 @@ def on_config(config: Any) -> None:
 
 
 def on_files(files: Files, config: Any) -> Files:
-    paths = [*SOURCE.glob("*.md"), *SOURCE.glob("docs/**/*")]
+    paths = [*SOURCE.glob("*.md"), *SOURCE.glob("docs/**/*"), *SOURCE.glob("exercises/*/*.md")]
     names = sorted(path.relative_to(SOURCE).as_posix() for path in paths if path.suffix in SHOWN_AS_THEY_ARE)
     names += [f"source/{name}.md" for name in linked_sources([name for name in names if name.endswith(".md")])]
     theme = [file for file in files if file.src_uri in ("manual.css", "manual.js", "search.js", "search/lunr.js")]

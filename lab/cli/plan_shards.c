@@ -170,19 +170,18 @@ static void print_text(const json_t *report)
     size_t i;
     bool harmless = true;
     table_row(&table, "SLOTS\tLEADER\tMEMBERS");
-    json_array_foreach(json_object_get(report, "shards"), i, row)
+    json_array_foreach (json_object_get(report, "shards"), i, row)
         table_row(&table, "%d-%d\t%d\t%s", number(row, "first_slot"), number(row, "last_slot"), number(row, "leader"),
                   list_of(json_object_get(row, "members"), list));
     print_table(&table);
     table.alignment = "rrrrrr";
     table_row(&table, "NODE\tMACHINE\tZONE\tSHARDS\tLEADS");
-    json_array_foreach(json_object_get(report, "nodes"), i, row)
+    json_array_foreach (json_object_get(report, "nodes"), i, row)
         table_row(&table, "%d\t%d\t%d\t%d\t%d", number(row, "node"), number(row, "machine"), number(row, "zone"),
                   number(row, "shards"), number(row, "leads"));
     print_table(&table);
     table_row(&table, "WITHOUT ZONE\tDEFAULT\tSHARDS STOPPED\tSHARDS LOST\tCOPIES LOST\tREPLACED");
-    json_array_foreach(json_object_get(report, "losses"), i, row)
-    {
+    json_array_foreach (json_object_get(report, "losses"), i, row) {
         bool default_stops = json_is_true(json_object_get(row, "default_stops"));
         table_row(&table, "%d\t%s\t%d\t%d\t%d\t%d", number(row, "zone"), default_stops ? "stops" : "works",
                   number(row, "shards_stopped"), number(row, "shards_lost"), number(row, "copies_lost"),

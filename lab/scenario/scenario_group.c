@@ -272,8 +272,10 @@ static void take_settings(lua_State *state, struct stage *stage)
     stage->next_title[0] = '\0';
     take_first_settings(state, &stage->next);
     if (stage->is_exercise && !exercise_has_judge(stage->next.protocol))
-        luaL_error(state, "this exercise would not judge %s: a solution NAME.c or NAME" OWN_LUA_ENDING " needs "
-                   "NAME.lua beside it, with a line that begins with `exercise {`", stage->next.protocol->name);
+        luaL_error(state,
+                   "this exercise would not judge %s: a solution NAME.c or NAME" OWN_LUA_ENDING " needs "
+                   "NAME.lua beside it, with a line that begins with `exercise {`",
+                   stage->next.protocol->name);
     for (const char *const *name = early_settings; *name != NULL; name++) {
         if (lua_getfield(state, 1, *name) != LUA_TNIL)
             take_setting(state, stage, *name);

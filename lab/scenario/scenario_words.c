@@ -101,7 +101,8 @@ static int word_for_index(lua_State *state)
     return 0;
 }
 
-/* exercise { … } is read with the solution (lab/exercise/exercise.h). A solution of another name would have no judge. */
+/* exercise { … } is read with the solution (lab/exercise/exercise.h). A solution of another name would have no judge.
+ */
 static int word_exercise(lua_State *state)
 {
     luaL_checktype(state, 1, LUA_TTABLE);

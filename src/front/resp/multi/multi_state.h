@@ -7,8 +7,8 @@
 enum { WATCH_FOLLOWERS_MAX = 1024 };
 
 struct multi_client {
-    uint8_t exec_room; /* that its last transaction was deferred for; 0: none */
-    bool watches;      /* no UNWATCH has followed the WATCH in `watch_slot` */
+    uint8_t exec_room;   /* that its last transaction was deferred for; 0: none */
+    bool watches;        /* no UNWATCH has followed the WATCH in `watch_slot` */
     uint16_t watch_slot; /* the low bits of its number; fewer than WATCH_FOLLOWERS_MAX requests follow it */
 };
 
