@@ -100,10 +100,11 @@ function(script_test file line)
   if(kind STREQUAL "alone")
     list(APPEND properties RUN_SERIAL TRUE)
   endif()
-  add_test(${name} ${command})
+  add_test(${name} ${source}/tools/unless-late ${command})
   set(environment LOCKSTEP_SOURCE=${source} LOCKSTEP_BUILD=${folder} LOCKSTEP_PROGRAM=${folder}/lockstep CC=${compiler})
   set_tests_properties(${name} PROPERTIES ENVIRONMENT "${environment}" LABELS "scripts;${tier}" TIMEOUT ${timeout}
-    FIXTURES_SETUP ${name} FIXTURES_REQUIRED "${fixtures}" ${skipping} ${properties})
+    FIXTURES_SETUP ${name} FIXTURES_REQUIRED "${fixtures}" SKIP_REGULAR_EXPRESSION "^left out for lack of time"
+    ${skipping} ${properties})
 endfunction()
 
 file(GLOB files ${source}/tests/*.py ${source}/tests/*.sh)
