@@ -15,7 +15,7 @@ PROGRAM = os.environ.get("LOCKSTEP_PROGRAM") or SOURCE / "build-dev/lockstep"
 SET = ["-w", "g-set", "--nodes", "3", "--time-limit", "1", "--rate", "20", "--recovery-time", "3"]
 FAULTS = [*SET, "--nemesis", "partition,kill,pause,loss,duplicate,delay", "--nemesis-interval", "400ms"]
 LOST = 'group { workload = "g-set", nodes = 2 } cut { 1 } answer(ask(1, { type = "add" })) crash(1)'
-os.environ["PATH"] += ":/usr/bin"
+os.environ["PATH"] = f"{Path(sys.executable).parent}:{os.environ['PATH']}"
 
 
 class Kit(unittest.TestCase):

@@ -249,7 +249,7 @@ static int run_seeds(const struct program_arguments *arguments, uint32_t count, 
                 arguments->command[1]);
         if (last->verdict != PROGRAM_OK)
             return count == 1 ? report(last) : show_wrong(arguments, &options, NULL, last);
-        if (time(NULL) >= told + PROGRESS_S) {
+        if (count > 1 && time(NULL) >= told + PROGRESS_S) {
             fprintf(stderr, "%llu of %u seeds\n", (unsigned long long)(options.seed - first + 1), count);
             told = time(NULL);
         }

@@ -160,9 +160,7 @@ static size_t size_in_utf8(struct span text, size_t most)
 /* Its status is echoed. Some must never be sent, and those below 3000 that are not registered are reserved. */
 static struct websocket_news news_of_close(struct span payload)
 {
-    unsigned status = payload.size == 0   ? WEBSOCKET_NORMAL
-                      : payload.size == 1 ? 0
-                                          : payload.data[0] << 8 | payload.data[1];
+    int status = payload.size == 0 ? WEBSOCKET_NORMAL : payload.size == 1 ? 0 : payload.data[0] << 8 | payload.data[1];
     if (!((status >= 1000 && status <= 1003) || (status >= 1007 && status <= 1014) ||
           (status >= 3000 && status < 5000)))
         return (struct websocket_news){.fault = "the WebSocket is closed with a status that must not be sent",
