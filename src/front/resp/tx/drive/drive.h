@@ -6,7 +6,8 @@
  * repeated, and its first stage locks all keys that it has needed so far, in the order of groups. That stage waits as
  * any whole transaction does, and cannot be part of a deadlock. A script that keeps finding new keys is at last
  * repeated with all shards held, where nothing is in its way. So is one that calls a command over a whole database.
- * Many scripts on the same keys form a queue, so one that times out in it may wait again, for twice as long.
+ * Many scripts on the same keys form a queue, so one that times out in it may wait again, for twice as long, unless its
+ * client has left.
  *
  *     drive_script.c   a script's calls, as stages
  *     drive_attempt.c  whether a job is driven; repeating it; the stage that locks

@@ -166,8 +166,9 @@ static bool outlasts_trouble(struct coordinator *coordinator)
 bool drive_may_repeat(struct coordinator *coordinator, struct span error)
 {
     struct drive_lessons *lessons = &coordinator->lessons.drive;
+    /* Clients that give up and send their script again would otherwise make the queue longer for minutes. */
     if (tx_text_begins(error, TX_ERROR_QUEUED))
-        return ++lessons->doublings <= DOUBLINGS_MAX;
+        return !coordinator->connection->gone && ++lessons->doublings <= DOUBLINGS_MAX;
     if (!tx_text_begins(error, "DEADLOCK"))
         return (tx_text_begins(error, TX_ERROR_STRAYS) || tx_text_begins(error, TX_ERROR_ENDED)) &&
                outlasts_trouble(coordinator);

@@ -390,6 +390,24 @@ static void an_endless_script_does_not_outlast_its_client(void **state)
     assert_int_equal(tx_of(fronts[2])->paused_script_bytes, 0);
 }
 
+static void a_script_waits_again_only_for_a_client_that_is_still_there(void **state)
+{
+    (void)state;
+    struct connection *holder = connect_to(1), *staying = connect_to(2), *leaving = connect_to(3);
+    send_to(holder, EVAL("call('incr', 'a') while true do call('get', 'b') end") "2 a b");
+    await_pause(holder, 20);
+    send_to(staying, BOTH "2 a b");
+    send_to(leaving, BOTH "2 a b");
+    await_pause(holder, 100);
+    front_disconnected(fronts[3], leaving);
+    await_pause(holder, (int)(node_request_timeout_ns(node_at(1)) / NS_PER_MS) + 500);
+    front_disconnected(fronts[1], holder);
+    await_reply(staying);
+    pass(1000);
+    hears(staying, "\\*2 :1 :1");
+    ask(writer, "MGET a b", "\\*2 $1 1 $1 1");
+}
+
 static void a_node_that_stops_leaves_nothing_of_its_script(void **state)
 {
     (void)state;
@@ -429,6 +447,7 @@ int main(void)
         SHARDED(script_kill_ends_only_a_long_script),
         SHARDED(a_script_ends_although_its_client_has_gone),
         SHARDED(an_endless_script_does_not_outlast_its_client),
+        SHARDED(a_script_waits_again_only_for_a_client_that_is_still_there),
         SHARDED(a_node_that_stops_leaves_nothing_of_its_script),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
