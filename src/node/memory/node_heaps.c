@@ -23,13 +23,16 @@ void member_watch_heap(struct member *member)
         node_note_too_small(node);
 }
 
-/* Does its running checkpoint keep much data that has been deleted? */
-static bool keeps_deleted(const struct member *member)
+static bool is_much_beyond_data(const struct member *member, uint64_t bytes)
 {
-    const struct checkpointing *state = &member->checkpointing;
-    uint64_t much = larger(node_margin(member->node) / 8, 4 * MIB);
-    return member->memory != NULL && state->service_open && !member->memory->checkpoint_given_up &&
-           smaller(state->data_bytes, heap_used(member->service_heap)) > member_kept_bytes(member) + much;
+    return bytes > member_kept_bytes(member) + larger(node_margin(member->node) / 8, 4 * MIB);
+}
+
+/* Does its running checkpoint keep much data that has been overwritten or deleted? */
+static bool keeps_old_versions(const struct member *member)
+{
+    return member->memory != NULL && member->checkpointing.service_open && !member->memory->checkpoint_given_up &&
+           is_much_beyond_data(member, heap_used(member->service_heap));
 }
 
 /* As the service does when it needs the memory itself. */
@@ -58,7 +61,8 @@ static void make_room_for_twin(const struct member *twin)
         give_up_checkpoint(parent);
 }
 
-/* A quorum grants the memory of deleted data anew when its own checkpoints are done. This node's may still run. */
+/* A quorum grants the memory of deleted data anew when its own checkpoints are done. This node's may still run.
+ * Overwritten data is usual in a checkpoint, so that is kept until the memory is in use, and not merely granted. */
 void member_grant_before_update(struct member *member)
 {
     const struct node *node = member->node;
@@ -66,10 +70,14 @@ void member_grant_before_update(struct member *member)
     if (node->checkpoints_open == 0 || node->member_count == 1 || member->memory == NULL || memory == 0)
         return;
     uint64_t spare = beyond(member->memory->bound, data_of(member));
-    if (spare < node_margin(node) / 32)
-        return;
-    make_room_for_twin(member);
-    for (struct member *other = node->awake; other != NULL; other = other->rest.next)
-        if (other != member && keeps_deleted(other) && node_load(node).heap_bytes + spare > node_heaps_allowed(node))
+    bool may_grow = spare >= node_margin(node) / 32;
+    if (may_grow)
+        make_room_for_twin(member);
+    for (struct member *other = node->awake; other != NULL; other = other->rest.next) {
+        if (other == member || !keeps_old_versions(other))
+            continue;
+        uint64_t to_come = may_grow && is_much_beyond_data(other, other->checkpointing.data_bytes) ? spare : 0;
+        if (node_load(node).heap_bytes + to_come > node_heaps_allowed(node))
             give_up_checkpoint(other);
+    }
 }

@@ -1,5 +1,6 @@
 /* A group waits for memory that was granted to another group, at three whole nodes. */
 #include "front/resp/groups/groups_nodes_test.h"
+#include "node/memory/grant.h"
 #include "node/memory/memory_internal.h"
 #include "testing/copy_split_testing.h"
 
@@ -581,6 +582,32 @@ static void a_slow_checkpoint_gives_up_deleted_data_that_another_group_needs(voi
     assert_int_equal(slow->checkpoint_index, slow->state_index);
 }
 
+static void write_megabytes(struct connection *client, const char *prefix, int count)
+{
+    for (int i = 0; i < count; i++) {
+        char text[64];
+        snprintf(text, sizeof text, "DEL %s%d;SETRANGE %s%d 999999 x", prefix, i, prefix, i);
+        ask(client, text, ":* :1000000");
+    }
+}
+
+static void a_slow_checkpoint_gives_up_overwritten_data_only_when_the_memory_is_used(void **state)
+{
+    (void)state;
+    struct connection *client = fill_second_group();
+    struct member *slow = node_at(3)->members[1];
+    ask(client, "DEL a:k", ":1");
+    write_megabytes(client, "a:", 20);
+    node_checkpoint_ask(node_at(3), slow->spec->group);
+    turn_at(3);
+    slow->checkpointing.next_piece_ns = bench->now_ns + 5 * NS_PER_S;
+    write_megabytes(client, "a:", 20);
+    write_megabytes(client, "", 1);
+    assert_true(slow->checkpointing.service_open && !slow->memory->checkpoint_given_up);
+    write_megabytes(client, "", 11);
+    assert_true(heap_peak_bytes < node_heaps_allowed(node_at(3)) + (2 << 20));
+}
+
 /* As when node 1 gives up unused memory just while a write fills it. */
 static void lower_default_below_its_data(void)
 {
@@ -702,6 +729,7 @@ int main(void)
         cmocka_unit_test_teardown(so_does_a_node_that_has_not_heard_of_a_deletion, tear_down),
         cmocka_unit_test_teardown(a_node_that_catches_up_frees_memory_before_another_group_takes_it, tear_down),
         cmocka_unit_test_teardown(a_slow_checkpoint_gives_up_deleted_data_that_another_group_needs, tear_down),
+        cmocka_unit_test_teardown(a_slow_checkpoint_gives_up_overwritten_data_only_when_the_memory_is_used, tear_down),
         cmocka_unit_test_teardown(a_grant_below_the_data_refuses_no_subscription, tear_down),
         cmocka_unit_test_teardown(subscriptions_do_not_go_far_ahead_of_the_grant, tear_down),
         cmocka_unit_test_teardown(earlier_subscriptions_keep_none_from_going_ahead_of_the_grant, tear_down),
