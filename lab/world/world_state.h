@@ -28,6 +28,7 @@
 enum {
     WORLD_GROUP = 0,      /* the group that clients ask, and that is watched and traced */
     WORLD_GROUPS_MAX = 2, /* the other is one that it calls (world_desk.h) */
+    COMPARED_COPIES = 16,
     WORLD_FRONTS_MAX = 2, /* that speak RESP */
     WORLD_CLIENTS_MAX = 64,
 };
@@ -185,7 +186,11 @@ struct process {
     bool removed;         /* from its cluster: it stays down, which is no fault */
     uint32_t promised_in; /* the last instance in which a record of its core was durable */
     uint64_t began_at;
-    uint32_t reads_refused; /* in a distant cluster, long after everything healed */
+    struct compared_copy {
+        uint64_t life, index;
+        uint32_t group;
+    } compared[COMPARED_COPIES]; /* by group, the last state that was found equal to a member's: see sites/copies.c */
+    uint32_t reads_refused;      /* in a distant cluster, long after everything healed */
     bool turned;       /* what it claims counts no more: see world_member_faults.h */
     struct member_faults member_faults;
     struct adversary *adversary; /* NULL: it is under none */

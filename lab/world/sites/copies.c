@@ -24,8 +24,18 @@ static bool is_near(const struct node_group_status *own, const struct node_group
            (slack_ns > 0 && theirs->state_time_ns - own->state_time_ns <= slack_ns);
 }
 
-static bool has_copy(struct world *world, const struct process *at, struct node *member, uint32_t group,
-                     int64_t slack_ns)
+/* A digest reads the whole state, and a run that waits for another replica asks about this one again and again. */
+static void compare_once(struct process *at, struct node *member, uint32_t group, uint64_t index)
+{
+    struct compared_copy *last = &at->compared[group % COMPARED_COPIES];
+    if (last->life == at->life && last->group == group && last->index == index)
+        return;
+    *last = (struct compared_copy){at->life, index, group};
+    if (node_digest(at->node, group) != node_digest(member, group))
+        world_fail(at->world, "COPY", "replica %u differs from the members of group %u", at->id, group);
+}
+
+static bool has_copy(struct process *at, struct node *member, uint32_t group, int64_t slack_ns)
 {
     struct node_group_status own = {0}, theirs = {0};
     struct node_copy copy;
@@ -35,8 +45,8 @@ static bool has_copy(struct world *world, const struct process *at, struct node 
         !node_copy(at->node, group, &copy) || !is_near(&own, &theirs, slack_ns))
         return UNSETTLED("COPY replica %u is at index %llu of group %u, and a member at %llu", at->id,
                          (unsigned long long)own.state_index, group, (unsigned long long)theirs.state_index);
-    if (own.state_index == theirs.state_index && node_digest(at->node, group) != node_digest(member, group))
-        world_fail(world, "COPY", "replica %u differs from the members of group %u", at->id, group);
+    if (own.state_index == theirs.state_index)
+        compare_once(at, member, group, own.state_index);
     return (copy.lag_ns >= 0 && copy.lag_ns < 4 * NS_PER_S) ||
            UNSETTLED("TREE replica %u does not know that it is current in group %u", at->id, group);
 }
@@ -61,7 +71,7 @@ static bool group_is_copied(struct world *world, uint32_t group, const char *nam
     bool has_root[UINT8_MAX] = {0}; /* by the first letter of a site */
     if (member == NULL)
         return UNSETTLED("PROGRESS %s has no member", name);
-    for (const struct process *at = world->processes; at < world->processes + world->node_count; at++) {
+    for (struct process *at = world->processes; at < world->processes + world->node_count; at++) {
         const struct replica *replica = node_replica(member->node, at->id);
         struct node_copy copy;
         if (at->id >= first_replica && replica == NULL)
@@ -75,7 +85,7 @@ static bool group_is_copied(struct world *world, uint32_t group, const char *nam
             return UNSETTLED("COPY replica %u is wrong about whether it follows %s", at->id, name);
         if (!node_hosts(at->node, group))
             continue;
-        if (!has_copy(world, at, member->node, group, slack_ns) || !node_copy(at->node, group, &copy))
+        if (!has_copy(at, member->node, group, slack_ns) || !node_copy(at->node, group, &copy))
             return false;
         const struct replica *source = node_replica(member->node, copy.source);
         bool is_root = source == NULL || source->promoted || strcmp(source->site, replica->site) != 0;
