@@ -6,8 +6,9 @@
 Four nodes hold shards, and a fifth is a read replica. Each runs on a machine of its own (soak/machine.py), whose disks
 drop what was not flushed when the power fails. In each window of the run, clients of Redis, etcd and MQTT work while
 faults strike, and an operator changes the cluster and saves a backup. Then the cluster must become whole again, the
-backup is restored, and `lockstep check` judges the window's histories. Memory, disk space and file descriptors must be
-level in the second half of the run. It ends with a power loss of all nodes, after which every key is read.
+backup is restored, a Redis that follows the cluster is read, and `lockstep check` judges the window's histories.
+Memory, disk space and file descriptors must be level in the second half of the run. It ends with a power loss of all
+nodes, after which every key is read, at the cluster and at the Redis.
 
 The seed decides the order of the faults, but not the timing of real processes. The test needs root, /dev/fuse and loop
 devices. It uses only namespaces, image files and devices that it creates itself.
@@ -26,6 +27,7 @@ from soak.changes import Backup, Changes
 from soak.cluster import SoakCluster
 from soak.etcd_load import Etcd
 from soak.faults import Faults
+from soak.following import Following
 from soak.mqtt_load import Mqtt
 from soak.resources import Resources
 from soak.resp_loads import Bank, Bulk, Jobs, Lists, Registers
@@ -42,6 +44,7 @@ class Soak:
         self.loads = [kind(cluster, options.seed) for kind in (Registers, Lists, Bank, Jobs, Etcd, Mqtt)] + [self.bulk]
         self.faults, self.changes = Faults(cluster, options.seed, self.say), Changes(cluster, options.seed, self.say)
         self.resources, self.outcomes = Resources(cluster), collections.Counter()
+        self.following = None
 
     def say(self, text):
         print(time.strftime("%T", time.gmtime()), text, flush=True)
@@ -56,6 +59,10 @@ class Soak:
         self.cluster.wait_joined(self.cluster.add(replica=True))
         self.bulk.fill()
         self.say(f"the cluster has {self.options.keys} keys")
+        of_redis = [load for load in self.loads if not isinstance(load, (Etcd, Mqtt))]
+        self.following = self.faults.following = Following(self.cluster, of_redis)
+        self.following.catch_up()
+        self.say("a Redis follows it")
         self.begin = time.monotonic()
 
     def strikes(self, jobs):
@@ -83,6 +90,7 @@ class Soak:
             load.ending.set()
         self.cluster.wait("the clients stop", lambda: all(load.has_stopped() for load in self.loads))
         backup.restore()
+        self.following.read()
         counts = {load.name: load.judge() for load in self.loads}
         backup.discard()
         self.changes.end()
@@ -103,12 +111,15 @@ class Soak:
         complaints = self.resources.judge(self.faults.spared, second_half)
         self.faults.spared = None
         self.window(windows + 1, lambda _: self.faults.inflict("power_loss_of_all"))
-        self.bulk.check_all()
+        self.bulk.check_all(self.bulk.connection)
+        self.following.finish()
+        self.bulk.check_all(self.following.at_target)
         self.cluster.insist("shard", "rebalance")  # a group that moves during the scrub is compared only in part
         status, text = self.cluster.attempt("scrub", "--rate", "1gb", "--patience", "5m")
         print(f"{windows + 1} windows and restored backups; operations: {listed(self.outcomes)}\n"
               f"changes: {listed(self.changes.counts)}\nfaults: {listed(self.faults.counts)}\n"
-              f"power losses dropped {self.cluster.dropped_blocks} blocks")
+              f"power losses dropped {self.cluster.dropped_blocks} blocks\n"
+              f"the accounts at the Redis added up {len(self.following.target.sums)} times")
         return complaints + [f"lockstep scrub: {text}"] * (status != 0)
 
 
@@ -120,12 +131,16 @@ def run(folder, options):
         controls.missing_sync_is_noticed(folder, options.protocol, options.seed)
         return []
     with SoakCluster(folder, options.protocol, options.keys, options.seed, padding=options.padding) as cluster:
+        soak = Soak(cluster, options)
         try:
-            return Soak(cluster, options).run()
+            return soak.run()
         except AssertionError:
             for words in (["status"], ["member", "list"], ["shard", "status"], ["doctor"]):
                 print(cluster.attempt(*words, seconds=30)[1])
             raise
+        finally:
+            if soak.following is not None:
+                soak.following.end()
 
 
 def obstacle():

@@ -9,6 +9,7 @@ etcd_load.py   puts, reads and a watch
 mqtt_load.py   numbered messages
 faults.py      kills, pauses, partitions, power losses and operators' slips
 changes.py     splits, moves, member changes, and backups that are restored
+following.py   a Redis that follows the cluster
 resources.py   memory, disk space and file descriptors
 controls.py    proof that the device loses writes, and that the test notices a server that does not sync
 """

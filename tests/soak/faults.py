@@ -11,7 +11,8 @@ from support.resp import ask
 
 KINDS = ["kill_one", "kill_several", "stop_one", "pause_one", "isolate_one", "split_network", "cut_some_links",
          "power_loss_of_one", "power_loss_of_all", "power_loss_in_partition", "power_loss_in_recovery", "lost_disk",
-         "removed_mirror", "wrong_option", "second_process", "wrong_command", "oversized_value", "low_maxmemory"]
+         "removed_mirror", "wrong_option", "second_process", "wrong_command", "oversized_value", "low_maxmemory",
+         "kill_follower", "kill_redis"]
 
 
 class Faults:
@@ -19,6 +20,7 @@ class Faults:
         self.cluster, self.draw, self.say = cluster, random.Random(seed), say
         self.order, self.counts = [], collections.Counter()
         self.spared = None  # a node whose process is to go on, so that its leaks would show
+        self.following = None
 
     def strike(self):
         """Each kind comes once, in a drawn order, before any comes again."""
@@ -96,6 +98,19 @@ class Faults:
         nodes = self.some_of(self.cluster.nodes)
         cut_network.drop((a.number, b.number) for a in nodes for b in nodes if a is not b and self.draw.random() < 0.5)
         self.last()
+
+    def kill_follower(self):
+        self.say("kill follower")
+        self.following.tool.check()
+        self.following.kill_tool()
+        self.last()
+        self.following.start_tool()
+
+    def kill_redis(self):
+        self.say("kill redis")
+        self.following.target.kill()
+        self.last()
+        self.following.target.start()
 
     # ---- power and disks ----
 

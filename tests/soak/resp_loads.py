@@ -196,9 +196,9 @@ class Bulk(Load):
             if batch % 4000 == 3999:
                 print(f"{(batch + 1) * self.BATCH} keys are written", flush=True)
 
-    def check_all(self):
+    def check_all(self, connection):
         for batch, version in enumerate(self.versions):
-            found = insist("a batch is read", lambda: self.get(self.connection, batch))
+            found = insist("a batch is read", lambda: self.get(connection, batch))
             assert found == version, f"batch {batch} has version {found}, but {version} was acknowledged"
 
     def steps(self):
