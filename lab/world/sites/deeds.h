@@ -9,7 +9,7 @@
 #include "lib/check/txn/txn.h"
 #include "lab/world/sites/sites.h"
 
-enum { DEEDS_MAX = 1 << 14, TOUCHES_MAX = 8, NUMBERS_MAX = 24 };
+enum { DEEDS_MAX = 1 << 15, TOUCHES_MAX = 8, NUMBERS_MAX = 24 };
 
 struct touch {
     uint32_t key;
