@@ -37,6 +37,7 @@ enum {
     LEVEL_EVENT_ORDER = 12,     /* a key's notifications keep their order when its slot moves */
     LEVEL_MONITORED_STEPS = 12, /* monitors hear of the steps of transactions */
     LEVEL_COMMAND_RATES = 12,   /* nodes report the commands of clients for each shard */
+    LEVEL_WHOLE_EXEC = 12,      /* an EXEC is undone if one of its commands lacks memory */
     LEVEL_TX_DO = 12,           /* commands can be marked as part of a transaction */
     LEVEL_RECORDS = 12,         /* transfers and loans consist of a checkpoint's records; any two groups use loans */
     LEVEL_PATCHES = 12,         /* a transfer sends only the changes of a large value again */

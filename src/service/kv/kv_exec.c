@@ -9,7 +9,8 @@
  *   WATCH  arguments: keys; answer: an array of versions
  *
  * From LEVEL_BOUNDS on, a transaction that passes the bound of memory or its budget of work is undone whole
- * (kv_meter.h). So is one in which a command of queues fails.
+ * (kv_meter.h). So is one in which a command of queues fails, and from LEVEL_WHOLE_EXEC on one in which a command
+ * meets any other limit of memory.
  *
  * Transactions do not nest. */
 #include "service/kv/kv_exec.h"
@@ -121,17 +122,24 @@ void kv_watched_append_versions(const struct kv *kv, struct span watched, struct
     }
 }
 
-/* A message must not be acknowledged unless its copy was put, nor the other way round. */
-static void stop_if_queue_failed(const struct kv_call *call)
+/* A message must not be acknowledged unless its copy was put, nor the other way round. And Redis refuses for lack of
+ * memory only whole transactions, although a script may return such an error as its result. */
+static bool fails_whole(const struct kv_call *call, struct span error)
+{
+    const struct kv *kv = call->kv;
+    if (call->spec->group == GROUP_QUEUES)
+        return kv->level == 0 || kv->level >= LEVEL_SHARDS;
+    return kv_keeps_exec_whole(kv) && call->spec->group != GROUP_SCRIPTING && span_begins_with(error, "-OOM ");
+}
+
+static void stop_if_failed(const struct kv_call *call)
 {
     struct kv *kv = call->kv;
-    if (call->spec == NULL || call->spec->group != GROUP_QUEUES || (kv->level != 0 && kv->level < LEVEL_SHARDS) ||
+    struct span answer = kv_answer_since(call, call->reply_begin); /* an error is always built */
+    if (call->spec == NULL || answer.data == NULL || answer.data[0] != '-' || !fails_whole(call, answer) ||
         (driven_manner(kv) & TX_DRIVEN_CALL) != 0)
         return;
-    struct span answer = kv_answer_since(call, call->reply_begin); /* an error is always built */
     char error[sizeof kv->meter.error] = "";
-    if (answer.data == NULL || answer.data[0] != '-')
-        return;
     size_t size = answer.size - strlen("-\r\n");
     memcpy(error, answer.data + 1, size < sizeof error ? size : sizeof error - 1);
     kv_meter_stop(kv, error);
@@ -151,7 +159,7 @@ void kv_exec_commands(struct kv_call *call, struct span commands)
         inner.room_end = SIZE_MAX; /* the answer is judged as a whole */
         inner.random = hash_mix(call->random, place);
         kv_execute(&inner, &command);
-        stop_if_queue_failed(&inner);
+        stop_if_failed(&inner);
         kv_meter_forgive(&inner, work_before, &longest);
         (void)kv_answer_skips(call, 0); /* many short values add up too */
     }
@@ -180,8 +188,9 @@ static bool is_plain(const struct kv *kv, const struct command *command)
 }
 
 /* Most transactions cannot pass any limit, and those are spared the cost of noting how to undo them. */
-static bool may_be_stopped(const struct kv *kv, struct span commands)
+static bool may_be_stopped(const struct kv_call *call, struct span commands)
 {
+    const struct kv *kv = call->kv;
     enum { GROWTH = 16 }; /* of the bytes of a plain command when they become data, at most */
     uint64_t growth = 0;
     struct command command;
@@ -190,7 +199,8 @@ static bool may_be_stopped(const struct kv *kv, struct span commands)
             return true;
         growth += (command_of_service(command.op)->flags & CMD_DENYOOM) != 0 ? GROWTH * command.whole.size : 0;
     }
-    return !kv_meter_has_room(kv, growth);
+    return !kv_meter_has_room(kv, growth) ||
+           (kv_keeps_exec_whole(kv) && growth > 0 && kv->bytes + growth > kv_call_data_max(call));
 }
 
 static bool has_script(struct span commands)
@@ -216,7 +226,7 @@ void kv_exec(struct kv_call *call)
         return;
     }
     struct kv *kv = call->kv;
-    bool undoable = kv->meter.running && (kv_hold_counts(kv) || may_be_stopped(kv, call->rest));
+    bool undoable = kv->meter.running && (kv_hold_counts(kv) || may_be_stopped(call, call->rest));
     if (undoable)
         kv_undo_begin(kv);
     else

@@ -111,6 +111,12 @@ enum { KV_ROOM_MIN = 128 << 10 }; /* of the heap, beside what a command asks for
 bool kv_call_room(struct kv_call *call, uint64_t bytes);
 /* The same for a block that the command frees again. */
 bool kv_call_scratch(struct kv_call *call, uint64_t bytes);
+/* What the store may hold, whatever the nodes have granted. */
+static inline uint64_t kv_call_data_max(const struct kv_call *call)
+{
+    return call->admitted ? call->kv->admitted_max : call->kv->bytes_max;
+}
+
 /* May the data grow by so much? False: the answer is KV_ERROR_MEMORY, which the caller gives. */
 bool kv_call_may_grow(const struct kv_call *call, uint64_t bytes);
 

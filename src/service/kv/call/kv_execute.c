@@ -8,7 +8,7 @@
 static bool admit(struct kv_call *call)
 {
     enum { GROWTH = 4 }; /* of a command's bytes when they become items */
-    uint64_t bytes_max = call->admitted ? call->kv->admitted_max : call->kv->bytes_max;
+    uint64_t bytes_max = kv_call_data_max(call);
     bool grows = (call->spec->flags & CMD_DENYOOM) != 0;
     /* What frees or only renames may pass the limit a little. */
     call->bytes_max = grows ? bytes_max : bytes_max + bytes_max / 8;

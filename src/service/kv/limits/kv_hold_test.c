@@ -165,6 +165,15 @@ static void the_smallest_disk_bounds_the_logical_bytes(void **)
     assert_string_equal(run("SET more ~~", 0), "+OK|");
 }
 
+static void a_group_holds_no_more_than_its_region_allows(void **)
+{
+    cold->kv->admitted_max = twin->kv->admitted_max = 5 * MIB;
+    (void)fill("SET key:# ~", UINT32_MAX);
+    assert_string_equal(run("SET more ~~", 0), "-OOM command not allowed: it needs more than the 5242880 bytes of data "
+                                               "that one group can hold; delete keys, or use more shards|");
+    assert_string_equal(run("DEL key:1", 0), ":1|");
+}
+
 static void a_member_without_disk_leaves_the_bound_to_the_memory(void **)
 {
     grant(3, (struct memory_grant){});
@@ -307,6 +316,7 @@ int main(void)
         TEST(resident_bytes_are_few_and_about_what_stays),
         TEST(the_memory_bounds_the_resident_bytes),
         TEST(the_smallest_disk_bounds_the_logical_bytes),
+        TEST(a_group_holds_no_more_than_its_region_allows),
         TEST(a_member_without_disk_leaves_the_bound_to_the_memory),
         TEST(a_grant_of_disk_needs_its_level_and_outlasts_a_checkpoint),
         TEST(of_a_long_list_only_short_ranges_are_read),

@@ -104,9 +104,11 @@ static bool stop_for_disk(struct kv *kv)
     char error[sizeof kv->meter.error];
     struct text text = text_begin(error, sizeof error);
     text_add(&text, "OOM command not allowed: it needs more than the ");
-    text_add_u64(&text, kv->memory.disk);
-    text_add(&text, " bytes of data that the nodes' disks allow for this group; delete keys, or give the nodes more "
-                    "disk space (see --disk-limit)");
+    text_add_u64(&text, kv_meter_disk_max(kv));
+    text_add(&text, kv_meter_disk_max(kv) < kv->memory.disk
+                        ? " bytes of data that one group can hold; delete keys, or use more shards"
+                        : " bytes of data that the nodes' disks allow for this group; delete keys, or give the nodes "
+                          "more disk space (see --disk-limit)");
     return kv_meter_refuse(kv, error);
 }
 
@@ -192,7 +194,7 @@ bool kv_meter_allows(struct kv *kv, uint64_t data_bytes, uint64_t growth, uint64
 bool kv_meter_has_room(const struct kv *kv, uint64_t growth)
 {
     return !is_bounded(kv) || (bound_needed(kv, data_now(kv), growth, 0) <= kv->memory.bound &&
-                               fits_disk(kv, data_now(kv), growth, kv->memory.disk));
+                               fits_disk(kv, data_now(kv), growth, kv_meter_disk_max(kv)));
 }
 
 bool kv_meter_has_scratch(const struct kv *kv, uint64_t bytes)
@@ -350,7 +352,8 @@ static bool admits_memory(struct kv_call *call)
         kv->meter.bytes_max += kv->memory.share / 12;
     if (call->read && !grows)
         kv->meter.bytes_max += more_scratch_for_read(kv);
-    kv->meter.disk_max = kv->memory.disk + (grows ? 0 : kv->memory.disk / 8 + MARGIN_BYTES_MAX);
+    uint64_t disk = kv_meter_disk_max(kv);
+    kv->meter.disk_max = disk + (grows ? 0 : disk / 8 + MARGIN_BYTES_MAX);
     if (grows && call->spec->group == GROUP_QUEUES && moves_message(call))
         kv->meter.disk_max += kv->memory.share / 12;
     kv->meter.data_bytes = kv->bytes;

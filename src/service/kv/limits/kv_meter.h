@@ -46,6 +46,17 @@ static inline int64_t *kv_meter_busy_until_ns(const struct kv_call *call)
     return call->read ? &call->kv->meter.read_busy_until_ns : &call->kv->meter.busy_until_ns;
 }
 
+static inline bool kv_keeps_exec_whole(const struct kv *kv)
+{
+    return kv->level == 0 || kv->level >= LEVEL_WHOLE_EXEC;
+}
+
+/* 0: the data must fit the memory. */
+static inline uint64_t kv_meter_disk_max(const struct kv *kv)
+{
+    return smaller(kv->memory.disk, kv->admitted_max);
+}
+
 static inline void kv_meter_begin(struct kv_call *call, const struct command *command)
 {
     struct kv *kv = call->kv;
@@ -56,7 +67,7 @@ static inline void kv_meter_begin(struct kv_call *call, const struct command *co
         kv->meter.work_max /= factor;
     kv->meter.bytes_before = kv->bytes;
     kv->meter.on_disk_before = kv_bytes_on_disk(kv);
-    kv->meter.disk_max = kv->memory.disk;
+    kv->meter.disk_max = kv_meter_disk_max(kv);
     kv_hold_begin(kv);
     kv->pool.usage = (struct item_usage){0};
     if (*kv_meter_busy_until_ns(call) - METER_BUSY_NS > call->time_ms * NS_PER_MS)

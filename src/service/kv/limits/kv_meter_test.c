@@ -77,6 +77,23 @@ static void what_would_pass_the_bound_fails_whole(void **state)
     kv_test_free(t);
 }
 
+/* That of maxmemory where no node admits the writes, and the size of the group where one does. */
+static void a_limit_beside_the_bound_undoes_a_transaction_too(void **)
+{
+    for (int admitted = 0; admitted < 2; admitted++) {
+        struct kv_test *t = start(64 * MIB, 64 * MIB);
+        expect(t, "SETRANGE big 1000000 x", ":1000001|");
+        t->admitted = admitted;
+        *(admitted ? &t->kv->admitted_max : &t->kv->bytes_max) = t->kv->bytes + 100;
+        expect_beginning(exec(t, "SET half 1", "RPUSH list 0123456789", 100), "-OOM ");
+        expect_beginning(exec(t, "SET half 1", "APPEND big 0123456789", 100), "-OOM ");
+        expect(t, "EXISTS half list", ":0|");
+        expect(t, "STRLEN big", ":1000001|");
+        expect_beginning(exec(t, "DEL big", "RPUSH list 0123456789", 100), "*101|:1|:1|:2|");
+        kv_test_free(t);
+    }
+}
+
 static void mset_does_not_stop_at_a_large_list_that_it_replaces(void **state)
 {
     (void)state;
@@ -560,6 +577,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_would_pass_the_bound_fails_whole),
+        cmocka_unit_test(a_limit_beside_the_bound_undoes_a_transaction_too),
         cmocka_unit_test(mset_does_not_stop_at_a_large_list_that_it_replaces),
         cmocka_unit_test(copies_of_what_is_overwritten_in_place_are_counted),
         cmocka_unit_test(a_multi_that_only_removes_members_is_not_refused),

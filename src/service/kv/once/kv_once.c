@@ -324,8 +324,8 @@ static void record_make(struct kv_call *call, struct record *record, uint64_t fi
 static bool has_memory(const struct kv_call *call)
 {
     const struct kv *kv = call->kv;
-    return (call->command->flags & KV_FLAG_FULL) == 0 &&
-           kv->bytes <= (call->admitted ? kv->admitted_max : kv->bytes_max) && kv_call_may_grow(call, 0);
+    return (call->command->flags & KV_FLAG_FULL) == 0 && kv->bytes <= kv_call_data_max(call) &&
+           kv_call_may_grow(call, 0);
 }
 
 bool once_reply_asks_again(struct span reply)
