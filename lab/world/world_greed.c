@@ -16,6 +16,8 @@ void greed_equip(struct process *process)
         return;
     process->options.memory_bytes = GREED_MEMORY_BYTES;
     process->spec.tuning.work_factor = GREED_WORK_FACTOR;
+    /* Some features give four times the memory. The region must not limit the data then, as it does not in a replay. */
+    process->spec.tuning.service_heap_bytes *= process->world->options.greedy ? 2 : 1;
 }
 
 void greed_turned(struct process *process)
