@@ -111,6 +111,9 @@ def debian(suite, folder, work, in_network):
     system.programs = "/usr/bin"
     run("git", "-C", SOURCE, "checkout-index", "--all", f"--prefix={system.path('source')}/")
     run(*install, "make")
+    shutil.copy(shutil.which("micromamba"), system.path("usr/bin"))
+    shutil.copy("/etc/ssl/certs/ca-certificates.crt", system.path("etc/ssl/certs"))  # a mirror may have its own
+    system.programs = run(*as_root, "/source/tools/setup-conda", "compiler").splitlines()[-1]
     run(*as_root, "make", "-C", "/source", "setup-build")  # the first step of `make up`, whose nodes get no network
     with serving(*system.enter(user=0), "make", "-C", "/source", "up", seconds=3000):
         bare.stores_by_script([*system.enter(), "redis-cli"], "7001", "7003")
