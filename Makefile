@@ -14,7 +14,7 @@ CTEST = ctest --preset dev --no-tests=error -j $(JOBS)
 .DELETE_ON_ERROR:
 .PHONY: all help setup-build setup-test setup-long setup-lint setup-bench setup-deb build release program up
 .PHONY: quick test test-long test-extra lint bench install deb dist clean
-.PHONY: setup-site setup-dist setup-browser verify module site
+.PHONY: has-cmake setup-site setup-dist setup-browser verify module site
 
 all: build
 
@@ -36,10 +36,16 @@ help:
 	@echo 'make clean      remove all build directories'
 	@echo 'Missing Debian packages are installed when run by root, and named otherwise.'
 
-setup-build:
+# An older CMake cannot read the presets, and does not say why.
+has-cmake:
+	@cmake --list-presets >/dev/null 2>&1 || { \
+		echo 'The build needs CMake 4.4 and GCC 16, which are newer than those of Debian. Install micromamba, and run:'; \
+		echo '    PATH=$$(tools/setup-conda compiler):$$PATH'; exit 1; } >&2
+
+setup-build: has-cmake
 	@tools/setup build
 
-setup-test:
+setup-test: has-cmake
 	@tools/setup build test
 
 setup-long:
