@@ -25,6 +25,8 @@ static void test_a_failed_piece_of_a_command_fails_its_step(void **state)
     static char lines[VALUE_SIZE + 32] = "MSET a 1;MSET b ";
     memset(lines + strlen(lines), 'x', VALUE_SIZE);
     home.test->kv->bytes_max = home.test->kv->bytes + VALUE_SIZE / 2;
+    expect_error(run_step(&home, (struct step){.id = 3, .flags = TX_FIRST | TX_DECIDE}, lines), "-OOM");
+    home.test->level = LEVEL_WHOLE_EXEC - 1; /* where only a piece did that */
     expect_error(run_step(&home, (struct step){.id = 1, .flags = TX_FIRST | TX_DECIDE | TX_PIECES}, lines), "-OOM");
     expect(home.test, "EXISTS a b", ":0|");
     expect_error(run_step(&home, (struct step){.id = 2, .flags = TX_FIRST | TX_DECIDE}, lines), "*3|+OK|-OOM");
