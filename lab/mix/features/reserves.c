@@ -197,6 +197,17 @@ static bool is_swamped(const struct world *world, const struct node *node, uint3
     return world->healed && node_group_status(node, group, &status) && status.pending_updates > 0;
 }
 
+/* A write is refused only within a second after the nodes have denied more memory, as a client's next attempt is. If
+ * all distant nodes write at once, the pauses between their bursts can be longer. So at the limit only the leader
+ * writes. */
+static bool leaves_it_to_leader(const struct process *process, uint32_t group, const struct node_shares *shares)
+{
+    struct node_group_status status;
+    return process->world->healed && run.phase == FILLS &&
+           shares->resident_bytes + FILLER_BYTES > shares->limit_bytes &&
+           node_group_status(process->node, group, &status) && status.member.orderer != process->id;
+}
+
 static void use(struct world *world, enum user user)
 {
     uint32_t group;
@@ -210,7 +221,8 @@ static void use(struct world *world, enum user user)
     run.items[user] = items > run.items[user] ? items : run.items[user];
     if (shares.refuses)
         note_refusal(world, user);
-    if (!is_swamped(world, process->node, group))
+    if (!is_swamped(world, process->node, group) &&
+        !(user == run.filler && leaves_it_to_leader(process, group, &shares)))
         (user == NAMES ? write_names : write_broker)(world, process->node, group);
 }
 
