@@ -16,7 +16,8 @@ void greed_equip(struct process *process)
         return;
     process->options.memory_bytes = GREED_MEMORY_BYTES;
     process->spec.tuning.work_factor = GREED_WORK_FACTOR;
-    /* Some features give four times the memory. The region must not limit the data then, as it does not in a replay. */
+    /* Some features give four times the memory. If the service's heap then limited the data, a node would refuse writes
+     * that succeed when a backup or `follow` executes the log again, with a larger heap. */
     process->spec.tuning.service_heap_bytes *= process->world->options.greedy ? 2 : 1;
 }
 

@@ -197,9 +197,9 @@ static bool is_swamped(const struct world *world, const struct node *node, uint3
     return world->healed && node_group_status(node, group, &status) && status.pending_updates > 0;
 }
 
-/* A write is refused only within a second after the nodes have denied more memory, as a client's next attempt is. If
- * all distant nodes write at once, the pauses between their bursts can be longer. So at the limit only the leader
- * writes. */
+/* A full service refuses a write only if that comes within a second after the nodes have denied it more memory. Any
+ * later one makes it ask again. When all distant nodes write at once, the pauses between their bursts can be longer
+ * than that second. So at the limit only the leader writes. */
 static bool leaves_it_to_leader(const struct process *process, uint32_t group, const struct node_shares *shares)
 {
     struct node_group_status status;

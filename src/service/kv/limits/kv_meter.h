@@ -51,7 +51,7 @@ static inline bool kv_keeps_exec_whole(const struct kv *kv)
     return kv->level == 0 || kv->level >= LEVEL_WHOLE_EXEC;
 }
 
-/* 0: the data must fit the memory. */
+/* The most data that the disks and the size of a group allow. 0: it has no disk, and its data must fit the memory. */
 static inline uint64_t kv_meter_disk_max(const struct kv *kv)
 {
     return smaller(kv->memory.disk, kv->admitted_max);

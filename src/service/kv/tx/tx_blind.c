@@ -247,7 +247,7 @@ bool blind_suits(const struct kv_call *call, const struct tx_step *step)
     uint32_t count = 0;
     bool has_level = kv->shard.has_range || kv->level == 0 || kv->level >= LEVEL_SHARDS;
     if (!has_level || !blind_may_be(step) || !kv_meter_has_room(kv, room_for(step)) ||
-        kv->bytes + room_for(step) > (call->admitted ? kv->admitted_max : kv->bytes_max))
+        kv->bytes + room_for(step) > kv_call_data_max(call))
         return false;
     struct span rest = step->commands;
     for (struct write write; next_write(&rest, &write) && write.value.size <= ENTRY_VALUE_SIZE_MAX;)
